@@ -8,6 +8,7 @@ export class LinkProxy {
   readonly #sockets = new Set<Socket>();
   readonly #sides = new WeakMap<Socket, 'near' | 'far'>();
   #isCut = false;
+  #isAbandoned = false;
 
   /** `ports`: the ports on which the other broker's nodes listen. */
   static async open(ports: readonly number[]): Promise<LinkProxy> {
@@ -47,6 +48,16 @@ export class LinkProxy {
     for (const socket of this.#sockets) if (this.#sides.get(socket) === side) socket.unpipe().resume();
   }
 
+  /** Like `cut`, but only the side that has opened the connections notices. The other side's sockets stay open. */
+  abandon(): void {
+    this.refuse();
+    this.#isAbandoned = true;
+    for (const socket of this.#sockets) {
+      if (this.#sides.get(socket) === 'near') socket.resetAndDestroy();
+      else socket.unpipe().resume();
+    }
+  }
+
   heal(): void {
     this.#isCut = false;
   }
@@ -71,7 +82,7 @@ export class LinkProxy {
       socket.on('error', () => undefined);
       socket.on('close', () => {
         this.#sockets.delete(socket);
-        other.destroy();
+        if (!this.#isAbandoned) other.destroy();
       });
       socket.pipe(other);
     }

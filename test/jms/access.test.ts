@@ -73,6 +73,29 @@ for (const version of isShortRun ? (['5.19'] as const) : clientVersions) {
       await warehouse.client.close();
     });
 
+    await t.test('a pooled connection logs out, and in again as another user', async (t) => {
+      const { client } = await logIn('shop');
+      const logInAgain = async (user: string): Promise<JmsSession> => {
+        await client.connection.doCleanup(true);
+        await client.connection.changeUserInfo(user, 'test');
+        await client.connection.setClientID('pooled');
+        await client.connection.start();
+        return client.session('client');
+      };
+      for (const text of ['first', 'second']) {
+        const shop = await logInAgain('shop');
+        await shop.send('orders', text);
+        t.match(await outcomeOfCall(shop.consumer('orders')), /read permission/);
+        const warehouse = await logInAgain('warehouse');
+        t.equal(await nextText(await warehouse.consumer('orders')), 'first', 'a logout returns its messages');
+      }
+      const orders = await (await logInAgain('warehouse')).consumer('orders');
+      await nextMessage(orders);
+      await (await nextMessage(orders)).acknowledge();
+      t.strictSame(client.heard, []);
+      await client.close();
+    });
+
     await t.test('the ExceptionListener hears of a consumer that is refused after a fail-over', async (t) => {
       const line = await LinkProxy.open([port]);
       t.teardown(async () => line.close());

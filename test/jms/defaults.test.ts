@@ -40,6 +40,17 @@ t.test('a transaction receives more bytes than a window holds', async (t) => {
   t.equal(await depthAt(cluster, 'large'), 0);
 });
 
+t.test('the transactions of one connection do not share limits.transactionBytes', async (t) => {
+  const { client } = await openSession();
+  const sessions = await Promise.all(Array.from({ length: 8 }, async () => client.session('transacted')));
+  const message = await sessions[0]!.jms.createTextMessage('x'.repeat(5 * 2 ** 20));
+  for (const session of sessions) await session.send('shared', message);
+  for (const session of sessions) await session.jms.commit();
+  for (let i = 0; i < 7; i++) await sessions[0]!.send('shared', message);
+  t.match(await outcomeOfCall(sessions[0]!.jms.commit()), /limits\.transactionBytes/);
+  t.equal(await depthAt(cluster, 'shared'), 8);
+});
+
 t.test('a transaction receives more messages than its prefetch, also after a rollback', async (t) => {
   await sendMany(await openSession(), 'many', 30, 1);
   for (const prefetch of [1, 3]) {

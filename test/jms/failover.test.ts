@@ -57,7 +57,7 @@ async function killNodes(client: JmsClient, loops: readonly Loop[]): Promise<voi
     await until('the clients to go on', () => loops.every(({ rounds }, i) => rounds >= goals[i]!));
   };
   const findOwnNode = async (): Promise<ProcessNode | null> => {
-    const address = await (await client.connection.getTransport()).getRemoteAddress();
+    const address = await client.address();
     return cluster.nodes.find((node) => address?.endsWith(`:${new URL(openWireUriOf(node)).port}`)) ?? null;
   };
   await progress();

@@ -35,6 +35,8 @@ export interface JavaConsumer {
   receive(timeoutMs: number): Promise<JavaMessage | null>;
   receiveNoWait(): Promise<JavaMessage | null>;
   setMessageListener(listener: (message: JavaMessage) => void): Promise<void>;
+  /** The number of messages in its buffer. */
+  getMessageSize(): Promise<number>;
   close(): Promise<void>;
 }
 
@@ -77,6 +79,9 @@ export interface JavaConnection {
   /** True also for a temporary destination of which the client has not heard. */
   isDeleted(destination: JavaDestination): Promise<boolean>;
   getTransport(): Promise<{ getRemoteAddress(): Promise<string | null> }>;
+  /** ActiveMQ's resource adapter calls these two when it hands a pooled connection to another user. */
+  doCleanup(logsOut: boolean): Promise<void>;
+  changeUserInfo(user: string, password: string): Promise<void>;
   start(): Promise<void>;
   close(): Promise<void>;
 }

@@ -76,6 +76,11 @@ export class JmsClient {
     return new JmsSession(this, session, await session.createProducer(null));
   }
 
+  /** The address of its present node; null: it has none. */
+  async address(): Promise<string | null> {
+    return (await this.connection.getTransport()).getRemoteAddress();
+  }
+
   async close(): Promise<void> {
     await this.connection.close();
   }

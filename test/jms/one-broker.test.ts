@@ -121,6 +121,17 @@ t.test('a JMS client gets text, bytes and headers from STOMP, and replies', asyn
   t.ok(await stomp.message('reply'));
 });
 
+t.test('a non-persistent reply reaches a temporary topic at a linked broker', async (t) => {
+  const [requester, responder] = [await openSession(hub), await openSession(branch)];
+  const temporary = await requester.jms.createTemporaryTopic();
+  const replies = await requester.consumer(temporary);
+  await requester.send('far.requests', 'request', { replyTo: temporary });
+  const replyTo = await (await nextMessage(await responder.consumer('far.requests'))).getJMSReplyTo();
+  await responder.send(replyTo, 'not persistent', { isPersistent: false });
+  await responder.send(replyTo, 'persistent');
+  t.equal(await nextText(replies), 'not persistent');
+});
+
 t.test('messages cross a link unchanged', async (t) => {
   const sent = await sendAllKinds('linked');
   t.strictSame(await receiveLike(sent, await openSession(branch), 'linked'), sent);

@@ -10,7 +10,6 @@ export { startsLikeOpenWire } from './connection/first-bytes.ts';
 export { OpenWireConnection } from './connection/openwire-connection.ts';
 export { limitsBehindOpenWire } from './connection/openwire-options.ts';
 export type { OpenWireOptions } from './connection/openwire-options.ts';
-export { KnownTemporaries } from './session/known-temporaries.ts';
 export { readMapEntries } from './messages/map-entries.ts';
 export type { MapMessageEntry } from './messages/map-entries.ts';
 // For programs that speak OpenWire in tests.

@@ -9,7 +9,7 @@ import { SimWorld } from '@lockstep/testkit';
 import { encodePrimitiveMap } from '../src/codec/primitive-map.ts';
 import { decodeStructure } from '../src/codec/structures.ts';
 import { wireMagic } from '../src/connection/handshake.ts';
-import { KnownTemporaries, OpenWireConnection } from '../src/index.ts';
+import { OpenWireConnection } from '../src/index.ts';
 import { clientConnectionId, wireBytesOf } from './commands.ts';
 import type { AnyDraft, AnyStructure, Draft, Structure } from '../src/codec/layouts.ts';
 
@@ -21,8 +21,9 @@ interface BenchOptions {
   readonly obstacle?: string;
   /** The one temporary destination that the user has. */
   readonly ownFullName?: string;
-  readonly temporaries?: KnownTemporaries;
 }
+
+let sessions = 0;
 
 export function clientGreeting(release = '5.19.1', version = 12): Draft<'WireFormatInfo'> {
   const options = encodePrimitiveMap(
@@ -62,15 +63,18 @@ export class TranslationBench {
     this.connection = new OpenWireConnection(this.#createTransport(), {
       ...{ broker: 'shop', version: '1.0.0', clock, heartBeatTimers: clock, budget: this.budget },
       limits: { ...defaultStompLimits, ...options.limits },
-      temporaries: options.temporaries ?? new KnownTemporaries(),
       log: { ...silentLogger, warn: (message) => this.warnings.push(message) },
       serving: () => ({
-        ...{ user: 'ann', isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
+        ...{ isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
       findObstacle: () => obstacle,
       adviceFor: (protocol) => `advice for ${protocol}`,
     });
+    this.startSession();
+  }
+
+  startSession(): void {
     this.connection.start({
       data: (chunk) => void this.#parser.feed(chunk),
       drain() {},
@@ -89,7 +93,7 @@ export class TranslationBench {
   ): Promise<TranslationBench> {
     const bench = new TranslationBench(options);
     bench.client(clientGreeting(), clientLogin(login));
-    bench.session('CONNECTED');
+    bench.session('CONNECTED', { session: `session-${++sessions}` });
     await bench.frames();
     bench.commands();
     return bench;

@@ -203,3 +203,21 @@ t.test('the close of a connection is answered after DISCONNECT, and the client h
   await bench.pass(1);
   t.ok(bench.transport.isEnded);
 });
+
+t.test('a client that stays after its logout gets a new session, also before it logs in again', async (t) => {
+  for (const waitMs of [0, 1500]) {
+    const bench = await TranslationBench.loggedIn();
+    bench.client({ kind: 'RemoveInfo', responseRequired: true, objectId: clientLogin().connectionId! });
+    t.same(await bench.frames(), ['DISCONNECT']);
+    bench.answer();
+    bench.connection.end();
+    await bench.pass(waitMs);
+    t.equal(bench.connection.awaitsSession, waitMs > 0);
+    bench.client(clientLogin({ userName: 'bob' }));
+    t.same([await bench.frames(), bench.connection.awaitsSession], [[], true]);
+    bench.startSession();
+    t.same([await bench.frames('login'), bench.connection.sentBytes], [['CONNECT bob'], 0]);
+    bench.session('CONNECTED');
+    t.same([bench.answers().filter((one) => one === 'Response').length, bench.transport.isEnded], [2, false]);
+  }
+});

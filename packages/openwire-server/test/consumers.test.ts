@@ -87,6 +87,34 @@ t.test('a closed consumer rolls back what its application has seen, and then ret
   t.same(await settlements(bench), ['UNSUBSCRIBE 2', 'SUBSCRIBE']);
 });
 
+t.test('a delivery that the application may or may not have seen is marked, and not counted', async (t) => {
+  const connection = { kind: 'ConnectionId', value: firstConsumer.connectionId! } as const;
+  const cases = [
+    ["another consumer's last delivery", connection, 3, ['1 rollback', '2 release', '3 release']],
+    ['a client that does not know', firstConsumer, null, ['1 rollback', '2 release', '3 release', '5 release']],
+    ['an expired delivery', firstConsumer, 3, ['1 rollback', '2 release', '3 release']],
+  ] as const;
+  for (const [title, objectId, last, expected] of cases) {
+    const bench = await consuming(10);
+    const ids = bench.deliver(['1', '2', '3']);
+    bench.client({ ...consumerInfo(10), consumerId: { ...firstConsumer, value: 2 } });
+    ids.push(...bench.deliver(['4'], objectId === connection ? { subscription: '2' } : {}), ...bench.deliver(['5']));
+    bench.client(ack('delivered', ids.slice(0, 1)), ack('expired', ids.slice(3, 4)));
+    await bench.frames();
+    bench.client({
+      kind: 'RemoveInfo',
+      objectId,
+      lastDeliveredSequence: last === null ? -2 : ids[last]!.brokerSequence!,
+    });
+    const frames = await bench.frames('message-id', 'action');
+    t.same(
+      frames.slice(1, expected.length + 1),
+      expected.map((one) => `NACK ${one}`),
+      title,
+    );
+  }
+});
+
 t.test('a delivery of an earlier connection does not make those of this one seen', async (t) => {
   const bench = await consuming(10);
   const [id] = bench.deliver(['1']);
@@ -94,13 +122,10 @@ t.test('a delivery of an earlier connection does not make those of this one seen
   t.same(await settlements(bench), ['UNSUBSCRIBE none']);
 });
 
-t.test('each pull ends with a dispatch, and is repeated if the client withholds its message', async (t) => {
+t.test('each pull ends with a dispatch', async (t) => {
   const bench = await consuming(0);
   for (const timeout of [-1, 0, 250]) bench.client({ kind: 'MessagePull', consumerId: firstConsumer, timeout });
   t.same(await settlements(bench), ['SUBSCRIBE 0', 'SUBSCRIBE forever', 'SUBSCRIBE 250']);
-  const ids = bench.deliver(['1']);
-  bench.client({ ...ack('poison', ids), poisonCause: { message: 'Suppressing duplicate delivery on connection' } });
-  t.same(await settlements(bench), ['NACK 1 dead-letter', 'SUBSCRIBE 250']);
   bench.session('MESSAGE', { 'message-id': '0', subscription: '1', 'lockstep-pull': 'empty' });
   t.match(bench.commands(), [{ kind: 'MessageDispatch', message: null }]);
 });
@@ -169,45 +194,72 @@ t.test('a commit of messages that the broker has taken back ends the connection'
     bench.client(begin, { ...ack('standard', bench.deliver(['1'])), transactionId }, commit);
     await bench.frames();
     bench.answer('rolled-back', 'temporary');
-    t.same(bench.answers(), isFaultTolerant ? [reported] : [rolledBack, reported]);
+    t.same(bench.answers(), isFaultTolerant ? [] : [rolledBack, reported]);
     t.same(await settlements(bench), ['UNSUBSCRIBE'], 'its other messages count no delivery');
+    t.equal(bench.hasInputEnded, isFaultTolerant);
     await bench.pass(1000);
     t.ok(bench.hasInputEnded);
   }
 });
 
-t.test('a client that repeats a message of its earlier connection must connect again', async (t) => {
-  const earlier = { ...ack('standard', (await consuming(10)).deliver(['1'])), transactionId };
-  const bench = await consuming(10, reconnected);
-  for (const answer of [rolledBack, 'ConnectionError javax.jms.TransactionRolledBackException']) {
-    bench.client(begin, earlier, commit);
-    await bench.frames();
-    t.same(bench.answers(), [answer]);
+t.test(
+  'a commit of a copy from an earlier connection has no effect, although the message has come again',
+  async (t) => {
+    const earlier = (await consuming(10, reconnected)).deliver(['1']);
+    const bench = await consuming(10, reconnected);
+    const again = bench.deliver(['1']);
+    t.equal(again[0]!.brokerSequence, earlier[0]!.brokerSequence, 'only the producer tells the two apart');
+    bench.client(begin, jmsMessage({ transactionId }), { ...ack('standard', earlier), transactionId }, commit);
+    t.same(await settlements(bench), ['BEGIN 1', 'SEND 1', 'ABORT 1', 'UNSUBSCRIBE']);
+    t.same([bench.answers(), bench.hasInputEnded], [[], true]);
+  },
+);
+
+t.test("such a connection ends when another consumer's redelivery delay is over, or after sendWait", async (t) => {
+  const earlier = (await consuming(10, reconnected)).deliver(['1']);
+  const consumerId = { ...firstConsumer, sessionId: 2 };
+  for (const isOver of [true, false]) {
+    const bench = await consuming(10, reconnected);
+    bench.client({ ...consumerInfo(10), consumerId }, { ...ack('redelivered', earlier), consumerId });
+    bench.client(begin, { ...ack('standard', earlier), transactionId }, commit);
+    await bench.pass(5000);
+    t.notOk(bench.hasInputEnded);
+    if (isOver) bench.client({ ...ack('standard', earlier), consumerId });
+    await bench.pass(isOver ? 1 : 26_000);
+    t.ok(bench.hasInputEnded);
   }
 });
 
-t.test('after a fail-over, a commit needs all its messages on the new connection', async (t) => {
-  const earlier = (await consuming(10)).deliver(['1', '2']).map((id) => ({ ...id, brokerSequence: 1 }));
-  for (const [delivered, frames] of [
-    [
-      ['1', '2'],
-      ['BEGIN 1', 'SEND 1', 'ACK 1 1', 'ACK 2 1', 'COMMIT 1'],
-    ],
-    [['2'], ['BEGIN 1', 'SEND 1', 'ABORT 1']],
-    [
-      ['3', '2'],
-      ['BEGIN 1', 'SEND 1', 'ABORT 1'],
-    ],
-    [
-      ['1', '3', '2'],
-      ['BEGIN 1', 'SEND 1', 'ABORT 1'],
-    ],
-  ] as const) {
-    const bench = await consuming(10, reconnected);
-    bench.deliver(delivered);
-    bench.client(begin, jmsMessage({ transactionId }), { ...ack('standard', earlier), transactionId }, commit);
-    t.same(await settlements(bench), frames, delivered.join());
+t.test('a range that begins with a copy from an earlier connection covers the deliveries of this one', async (t) => {
+  const earlier = (await consuming(10, reconnected)).deliver(['1']);
+  const bench = await consuming(10, reconnected);
+  bench.client(ack('standard', [...earlier, ...bench.deliver(['1', '2', '3']).slice(0, 2)]));
+  t.same(await settlements(bench), ['ACK 1', 'ACK 2']);
+});
+
+t.test('only the first rejection after a fail-over is taken for one that the client has caused itself', async (t) => {
+  const bench = await consuming(10, reconnected);
+  for (const action of ['release', 'dead-letter']) {
+    bench.client(ack('poison', bench.deliver(['1'])));
+    t.same(await settlements(bench), [`NACK 1 ${action}`]);
   }
+});
+
+t.test("the client's copy stands for a redelivery that has counted no failure", async (t) => {
+  const bench = await consuming(10);
+  const ids = bench.deliver(['1', '2', '3'], { 'delivery-count': '1' });
+  bench.client(
+    ack('delivered', ids.slice(0, 2)),
+    begin,
+    { ...ack('individual', ids.slice(0, 1)), transactionId },
+    commit,
+  );
+  await bench.frames();
+  t.same(bench.deliver(['1', '2', '3'], { redelivered: 'true', 'delivery-count': '1' }), []);
+  bench.answer();
+  t.same(await settlements(bench), ['NACK 2 keep', 'ACK 1'], 'the window and the committed message follow');
+  bench.commands();
+  t.equal(bench.deliver(['3'], { redelivered: 'true', 'delivery-count': '2' }).length, 1, 'a timeout has counted');
 });
 
 t.test(

@@ -182,20 +182,20 @@ t.test('headers of a STOMP client cannot make a message unreadable, or forge its
   });
 });
 
-t.test(
-  "the application sees the sender's id, and the client's duplicate check one for each stored message",
-  async (t) => {
-    t.equal(roundTrip({}).messageId?.text, 'ID:host-40123-1700000000000-1:1:1:1:7');
-    t.equal(received([]).messageId?.text, 'ID:12');
-    for (const id of ['7', '100007', '9000000007', 'v12-00', '999999999999999']) {
-      const wire = overTheWire(jmsMessage({ messageId: ids.toWire(id, undefined, 1) })).messageId!;
-      t.same(
-        [ids.fromWire(wire), new WireMessageIds('other', true).fromWire(wire), wire.producerSequence < 200_000],
-        [id, null, true],
-      );
-    }
-  },
-);
+t.test("the application sees the sender's id, and the client's duplicate check one for each delivery", async (t) => {
+  t.equal(roundTrip({}).messageId?.text, 'ID:host-40123-1700000000000-1:1:1:1:7');
+  t.equal(received([]).messageId?.text, 'ID:12');
+  const later = new WireMessageIds('later', true);
+  const [first, again, afterFailOver] = [
+    ids.toWire('7', undefined, 1),
+    ids.toWire('7', undefined, 2),
+    later.toWire('7', undefined, 1),
+  ];
+  const pairs = [first, again, afterFailOver].map((id) => `${id.producerId!.connectionId} ${id.producerSequence}`);
+  t.equal(new Set(pairs).size, 3);
+  const wire = overTheWire(jmsMessage({ messageId: first })).messageId!;
+  t.same([ids.sequenceOf(wire), later.sequenceOf(wire)], [1, null]);
+});
 
 t.test("a client without failover: gets the sender's whole id", async (t) => {
   const sent = overTheWire(jmsMessage()).messageId;

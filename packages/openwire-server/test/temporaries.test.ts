@@ -2,7 +2,6 @@ import { drawFullName } from '@lockstep/kernel';
 import { SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
-import { KnownTemporaries } from '../src/index.ts';
 import { TranslationBench } from './bench.ts';
 import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
 import type { Draft } from '../src/codec/layouts.ts';
@@ -31,7 +30,7 @@ async function watching(options: Parameters<typeof TranslationBench.loggedIn>[1]
 function dispatches(bench: TranslationBench): string[] {
   return bench.commands().map((command) => {
     const { dataStructure: info, replyTo } = (command.kind === 'MessageDispatch' && command.message) || {};
-    if (info?.kind !== 'DestinationInfo') return `request ${replyTo?.name}`;
+    if (info?.kind !== 'DestinationInfo') return `request ${replyTo?.variant} ${replyTo?.name}`;
     return `${info.operation === 0 ? 'added' : 'removed'} ${info.destination?.name}`;
   });
 }
@@ -100,48 +99,26 @@ t.test('a destination whose deletion is refused can be deleted later', async (t)
   t.same(await bench.frames('lockstep-temporary'), ['SEND delete']);
 });
 
-t.test("another user's destination is announced before its request, to all connections of the receiver", async (t) => {
-  const temporaries = new KnownTemporaries();
-  const [receiver, pooled] = [await watching({ temporaries }), await watching({ temporaries })];
-  const fullName = drawFullName(chosen, 'shop', random);
-  t.same(request(receiver, fullName), [`added ${fullName}`, `request ${fullName}`]);
-  t.same(request(receiver, fullName), [`request ${fullName}`]);
-  t.same([await replyTo(pooled, fullName), dispatches(pooled)], [[`SEND ${fullName}`], [`added ${fullName}`]]);
-  for (const bench of [receiver, pooled]) bench.close();
-  t.same(dispatches(await watching({ temporaries })), [`added ${fullName}`]);
-});
+t.test(
+  "another user's destination is an ordinary one with the secret name, to which any connection can send",
+  async (t) => {
+    const [receiver, pooled] = [await watching(), await watching()];
+    for (const variant of ['queue', 'topic'] as const) {
+      const name = drawFullName(`/named-temp-${variant}/ID:a:1`, 'shop', random);
+      t.same(request(receiver, name), [`request ${variant} ${name}`]);
+      pooled.client(jmsMessage({ destination: { kind: 'Destination', variant, name } }));
+      t.same(await pooled.frames('destination', 'lockstep-temporary'), [`SEND ${name} check`]);
+    }
+  },
+);
 
 t.test("a chosen name stands only for the user's own destination, whoever else has chosen it", async (t) => {
   const [ownFullName, foreign] = [drawFullName(chosen, 'shop', random), drawFullName(chosen, 'shop', random)];
   const bench = await watching({ ownFullName });
-  t.same(request(bench, foreign), [`added ${foreign}`, `request ${foreign}`]);
-  t.same(request(bench, ownFullName), ['added ID:a:1', 'request ID:a:1']);
+  t.same(request(bench, foreign), [`request queue ${foreign}`]);
+  t.same(request(bench, ownFullName), ['added ID:a:1', 'request tempQueue ID:a:1']);
+  t.same(request(bench, ownFullName), ['request tempQueue ID:a:1']);
   t.same([await replyTo(bench), await replyTo(bench, foreign)], [[`SEND ${chosen}`], [`SEND ${foreign}`]]);
-});
-
-t.test('a sender cannot fill the memory with advisories', async (t) => {
-  const temporaries = new KnownTemporaries();
-  const [receiver, deaf] = [await watching({ temporaries }), await watching({ temporaries })];
-  t.equal(request(receiver, '/remote-temp-queue/1,/remote-temp-queue/2').length, 1, 'a list is not announced');
-  t.equal(request(receiver, `/remote-temp-queue/${'1'.repeat(5000)}`).length, 1, 'nor is an impossible name');
-  deaf.transport.isRead = false;
-  let last = '';
-  for (let i = 0; i < 4000; i++) {
-    request(receiver, (last = drawFullName(chosen, 'shop', random)));
-    if (i % 100 === 0) await deaf.pass(1);
-  }
-  await deaf.pass(1);
-  t.ok(deaf.commands().length < 2000, 'a client that does not read is passed over');
-  deaf.read();
-  t.same(request(deaf, last), [`added ${last}`, `request ${last}`], 'it learns of a name with its own request');
-});
-
-t.test("restricted clients do not learn each other's names", async (t) => {
-  const options = { temporaries: new KnownTemporaries(), isRestricted: true };
-  const [receiver, other] = [await watching(options), await watching(options)];
-  t.equal(request(receiver, drawFullName(chosen, 'shop', random)).length, 2);
-  await other.pass(1);
-  t.same(dispatches(other), []);
 });
 
 t.test('a temporary queue is claimed by its name, and a restricted user gets a secret one', async (t) => {

@@ -2,7 +2,7 @@ import { BlockedProducers } from '@lockstep/core';
 import type { Feature } from '@lockstep/core';
 import { InputBudget, silentLogger } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
-import { decodeStructure, KnownTemporaries, OpenWireConnection } from '@lockstep/openwire-server';
+import { decodeStructure, OpenWireConnection } from '@lockstep/openwire-server';
 import { defaultFlowOptions, defaultStompLimits, StompConnection } from '@lockstep/stomp-server';
 import { SimRandom } from '@lockstep/testkit';
 
@@ -50,7 +50,7 @@ class OpenWireRun {
     const clock = this.#clock;
     const shared = { limits, budget: this.#budget, clock, log: silentLogger };
     const translated = new OpenWireConnection(this.#connection, {
-      ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock, temporaries: new KnownTemporaries() },
+      ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
       serving: () => served,
       findObstacle: () => null,
       adviceFor: () => '',

@@ -4,7 +4,6 @@ import type { Test } from 'tap';
 
 import { isShortRun } from '@lockstep/testkit';
 
-import { RawClient } from '../../harness/raw-client.ts';
 import { until } from '../../harness/until.ts';
 import { depthAt } from '../jms-cluster.ts';
 import { countHeld, findLeftovers, startCountedCluster } from './leftovers.ts';
@@ -26,19 +25,6 @@ async function checkAndStop(t: Test, all: readonly Traffic[]): Promise<void> {
     await traffic.stop();
   };
   await Promise.all(all.map(checkOne));
-}
-
-/** Removes the dead letters, and resolves with their causes. */
-async function takeDeadLetters(): Promise<readonly string[]> {
-  const count = await depthAt(cluster, 'ActiveMQ.DLQ');
-  const client = await RawClient.connected((await cluster.connected()).stompPort);
-  client.say('SUBSCRIBE\nid:1\ndestination:/queue/ActiveMQ.DLQ\n\n\0');
-  await until('the dead letters', () => client.count('MESSAGE') >= count);
-  client.say('DISCONNECT\nreceipt:left\n\n\0');
-  await client.receipt('left');
-  client.drop();
-  const letters = client.frames.filter(({ command }) => command === 'MESSAGE');
-  return letters.map(({ headers }) => headers['dead-letter-error'] ?? headers['dead-letter-reason']!);
 }
 
 await t.test('clients and servers at different nodes', async (t) => {
@@ -82,8 +68,6 @@ await t.test("the servers' node, which is the master, and then the clients' node
   await checkAndStop(t, all);
   // This ends any connection that a framework has failed to close after a fail-over.
   await java.kill();
-  // If a kill has lost an acknowledgement, the client recognises the message when it comes again, and rejects it.
-  const otherCauses = (await takeDeadLetters()).filter((cause) => !cause.startsWith('Suppressing duplicate'));
-  t.strictSame(otherCauses, [], 'only messages that an application has already had become dead letters');
+  t.equal(await depthAt(cluster, 'ActiveMQ.DLQ'), 0, 'no dead letter');
   t.strictSame(await findLeftovers(cluster), {}, 'nothing is left in the broker');
 });

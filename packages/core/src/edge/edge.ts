@@ -295,6 +295,13 @@ export class Edge {
     return sequence.size + sequence.publications.size + settlements.requests + multiQueue.unfinishedTasks;
   }
 
+  /** Returns a test of whether this node has applied all that it has proposed so far. */
+  watchProposals(): () => boolean {
+    const { sequence } = this.#parts;
+    const { lastNumber } = sequence;
+    return () => sequence.hasCompleted(lastNumber);
+  }
+
   /** True if something waits until this node has applied more: the attachment, a master message or a request. */
   get waitsForApply(): boolean {
     return this.#attachment.waitsForApply || (this.isAttached && this.#parts.sequence.size > 0);

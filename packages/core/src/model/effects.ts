@@ -10,6 +10,8 @@ export interface DeadLetter {
   /** It can end with the consumer's error: see `splitDeadLetterReason`. */
   readonly reason: string;
   readonly originalDestination: string;
+  /** Only in a delivery: a consumer may have had the message since it became a dead letter. */
+  readonly isRedelivered?: true;
 }
 
 /** A message on its way to a consumer. Receivers must not change its bytes. */

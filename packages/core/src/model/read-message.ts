@@ -81,7 +81,7 @@ class StoredMessage implements Message {
     const topic = isOfTopic || isFromTopic ? (noted ?? readRouteTopic(this.route)) : '';
     this.topic = isFromTopic ? topic : null;
     this.destination = isBacklog ? topic : destination;
-    this.deadLetter = deadLetter && { reason: deadLetter.reason, originalDestination: isOfTopic ? topic : origin };
+    this.deadLetter = deadLetter && { ...deadLetter, originalDestination: isOfTopic ? topic : origin };
     const headerLength = input.number();
     this.#headerFrom = input.skip(headerLength);
     this.#headerTo = input.at;

@@ -122,6 +122,7 @@ export class BrokerNode implements RunningNode {
         hasQueue: (queue) => this.services.queueAdmin.existsAtMaster(queue),
         appliedPosition: async () => (await this.services.requests.appliedPosition.ask()).reply ?? null,
       },
+      requests: () => this.#services?.requests ?? null,
       onLink: (link) => this.#services?.linkListener.accept(link),
     });
     this.#role = new RoleTracker({ clock, runner: this.#runner, clients: this.#clients, openedLog: ports.openedLog });
@@ -178,6 +179,7 @@ export class BrokerNode implements RunningNode {
       serve: (connection, access) => this.#clients.serveOperator(connection, access),
       transferMastership: (to) => this.#transferMastership(to),
     });
+    this.#services.requests.closeReplaced.serve((key) => this.#clients.jmsReconnects.closeHere(key));
     this.appliedSettings.begin(() => this.log.status);
     if (options.alarms !== undefined) {
       this.#services.alarms.start();

@@ -14,10 +14,12 @@ import type { IncomingLink, MasterQuestions, SessionIds } from '@lockstep/stomp-
 
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris, speaksStomp } from './failover-uri.ts';
+import { JmsReconnects } from './jms-reconnects.ts';
 import { OpenWireClients } from './openwire-clients.ts';
 import { listenerProtocols } from '../assembly/node-options.ts';
 import { unfitFor } from '../status/node-status.ts';
 import type { ListenerGroup } from './failover-uri.ts';
+import type { JmsReconnectsParts } from './jms-reconnects.ts';
 import type { OpenListeners } from './client-listeners.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
 import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from '../assembly/node-options.ts';
@@ -64,6 +66,7 @@ export interface ClientServerParts {
   readonly otherListeners: () => readonly (string | null)[];
   readonly statistics: () => StatisticsSource;
   readonly master: MasterQuestions;
+  readonly requests: JmsReconnectsParts['requests'];
   /** Another broker has connected as a link. */
   readonly onLink: (link: IncomingLink) => void;
 }
@@ -76,6 +79,7 @@ export class ClientServer {
   readonly budget: InputBudget;
   /** Clients whose frames are held back. */
   readonly producers: BlockedProducers;
+  readonly jmsReconnects: JmsReconnects;
   readonly #options: BrokerNodeOptions;
   readonly #parts: ClientServerParts;
   readonly #listeners: ClientListeners;
@@ -117,8 +121,11 @@ export class ClientServer {
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
     this.#restrictedUsers = new RestrictedUsers(clock, log);
+    this.jmsReconnects = new JmsReconnects({ runner: parts.runner, requests: parts.requests, log });
     this.#openWire = new OpenWireClients(options, {
       runner: parts.runner,
+      reconnects: this.jmsReconnects,
+      takesClients: () => this.#takesClients && !this.#isClosed,
       budget: this.budget,
       heartBeatTimers: this.#heartBeatTimers,
       listeners: () => this.listeners,
@@ -308,14 +315,26 @@ export class ClientServer {
    * may do everything.
    */
   #serve(connection: Connection, onClosed: () => void, listener: ListenerGroup | null, access?: AccessControl): void {
+    if (listener === null || speaksStomp(listener))
+      return void this.#startSession(connection, onClosed, listener, access);
+    const start = (translated: Connection, onEnded: () => void, guarded: AccessControl): StompConnection =>
+      this.#startSession(translated, onEnded, listener, guarded);
+    this.#openWire.serve(connection, onClosed, start, access);
+  }
+
+  #startSession(
+    connection: Connection,
+    onClosed: () => void,
+    listener: ListenerGroup | null,
+    access?: AccessControl,
+  ): StompConnection {
     const group = listener ?? plainListener;
     const { kind } = group;
     const { broker, limits, clock, log, version } = this.#options;
     const { runner, turns, sessionIds, statistics, master, onLink } = this.#parts;
     const session = sessionIds.next();
     const isStomp = speaksStomp(group);
-    const stomp = isStomp ? connection : this.#openWire.translate(connection, () => served);
-    const served: StompConnection = new StompConnection(stomp, runner, {
+    const served: StompConnection = new StompConnection(connection, runner, {
       session,
       secrets: this.#secrets,
       isOperator: listener === null,
@@ -346,6 +365,7 @@ export class ClientServer {
     this.#open.add(served);
     if (listener !== null && runner.memory.refusesConnections())
       clock.setTimer(spareIdleMs, () => this.#closeIfIdle(session, served));
+    return served;
   }
 
   /**

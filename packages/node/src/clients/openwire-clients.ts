@@ -1,16 +1,13 @@
-import { featureLevels } from '@lockstep/core';
+import { featureLevels, openAccess } from '@lockstep/core';
+import type { AccessControl } from '@lockstep/core';
 import { formatAddress } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
-import {
-  KnownTemporaries,
-  limitsBehindOpenWire,
-  OpenWireConnection,
-  startsLikeOpenWire,
-} from '@lockstep/openwire-server';
+import { limitsBehindOpenWire, OpenWireConnection, startsLikeOpenWire } from '@lockstep/openwire-server';
 import type { OpenWireOptions } from '@lockstep/openwire-server';
 import type { StompConnection, StompLimits } from '@lockstep/stomp-server';
 
 import { listenerProtocols } from '../assembly/node-options.ts';
+import type { JmsReconnects } from './jms-reconnects.ts';
 import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { BoundListener } from '../assembly/running-node.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
@@ -18,7 +15,13 @@ import type { BrokerRunner } from '../runner/broker-runner.ts';
 interface OpenWireParts extends Pick<OpenWireOptions, 'budget' | 'heartBeatTimers'> {
   readonly runner: Pick<BrokerRunner, 'hasFeature'>;
   readonly listeners: () => readonly BoundListener[];
+  readonly reconnects: JmsReconnects;
+  /** False: the node has begun to close its clients' connections. */
+  readonly takesClients: () => boolean;
 }
+
+/** Starts a STOMP session on a connection. `onClosed` is called when the session has given the connection up. */
+type StartSession = (connection: Connection, onClosed: () => void, access: AccessControl) => StompConnection;
 
 const protocolLabels = { stomp: 'STOMP', websocket: 'WebSocket', openwire: 'OpenWire' } as const;
 
@@ -28,7 +31,6 @@ export class OpenWireClients {
   readonly limits: StompLimits;
   readonly #options: BrokerNodeOptions;
   readonly #parts: OpenWireParts;
-  readonly #temporaries = new KnownTemporaries();
 
   constructor(options: BrokerNodeOptions, parts: OpenWireParts) {
     this.limits = limitsBehindOpenWire(options.limits);
@@ -36,13 +38,31 @@ export class OpenWireClients {
     this.#parts = parts;
   }
 
-  /** Returns a connection that speaks STOMP. `serving`: the `StompConnection` that takes it. */
-  translate(connection: Connection, serving: () => StompConnection): Connection {
+  /** Serves a JMS client with one STOMP session for each of its logins. `onClosed`: its connection has closed. */
+  serve(transport: Connection, onClosed: () => void, start: StartSession, access: AccessControl = openAccess): void {
+    const { reconnects, takesClients } = this.#parts;
+    let served: StompConnection;
+    const connection = this.#translate(transport, () => served);
+    const startNext = (): void => {
+      let noteClosed!: () => void;
+      const closed = new Promise<void>((resolve) => (noteClosed = resolve));
+      const onSessionClosed = (): void => {
+        noteClosed();
+        if (!connection.awaitsSession) return onClosed();
+        startNext();
+        if (!takesClients()) connection.destroy();
+      };
+      served = start(connection, onSessionClosed, reconnects.guard(access, { connection, closed }));
+    };
+    startNext();
+  }
+
+  /** Returns a connection that speaks STOMP. `serving`: the `StompConnection` that has it at present. */
+  #translate(connection: Connection, serving: () => StompConnection): OpenWireConnection {
     const { broker, version, limits, clock, log } = this.#options;
     const { budget, heartBeatTimers, runner } = this.#parts;
     return new OpenWireConnection(connection, {
       ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
-      temporaries: this.#temporaries,
       findObstacle: () =>
         runner.hasFeature('rollbacks')
           ? null

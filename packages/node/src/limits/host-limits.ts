@@ -57,7 +57,13 @@ export class HostLimits {
    */
   guard(control: AccessControl): AccessControl & { release(): void } {
     let counted: string | null = null;
+    const release = (): void => {
+      if (counted !== null) this.#count(counted, -1);
+      counted = null;
+    };
     const decide = (admission: Admission, answer: (admission: Admission) => void): void => {
+      // A JMS client can log in again on the same connection.
+      release();
       if (admission.outcome !== 'admitted') return answer(admission);
       const { host = defaultHost } = admission.access;
       const refusal = this.#findRefusal(host);
@@ -66,10 +72,7 @@ export class HostLimits {
     };
     return {
       admit: (claim, from, answer) => control.admit(claim, from, (admission) => decide(admission, answer)),
-      release: () => {
-        if (counted !== null) this.#count(counted, -1);
-        counted = null;
-      },
+      release,
     };
   }
 

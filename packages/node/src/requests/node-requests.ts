@@ -36,6 +36,8 @@ export interface AskingNode {
 
 /** A busy node with a long list of clients needs many turns for a reply. */
 const clientsMs = 5000;
+/** How long a JMS client that has failed over waits for a node that may have its earlier connection. */
+export const replacedMs = 500;
 /** A preview examines every connection and queue of a node. */
 const previewMs = 10_000;
 /** How long a node may take to check a document of settings, or to store it. */
@@ -115,6 +117,13 @@ export class NodeRequests extends RequestRouter {
     arrayOf(exactly(true)),
     clientsMs,
   ).withStandby();
+
+  /** See `JmsReconnects`. The node replies when the messages of that connection are back in their queues. */
+  readonly closeReplaced: NodeRequest<[key: string], true> = this.toNode(
+    valueAt('closeReplaced', isText),
+    exactly(true),
+    replacedMs,
+  );
 
   /** See `RunnerOptions.reportLostChannel`. */
   readonly lostChannel: NodeRequest<[node: NodeId], true> = this.toNode(

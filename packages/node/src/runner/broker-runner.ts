@@ -87,13 +87,13 @@ export class BrokerRunner implements BrokerPort {
     isFull: (destination) =>
       destination === noDestination ? this.checkMemory() !== null : this.sendStatusOf(destination)?.isFull === true,
   });
-  /** Callers of `waitUntilAnswered`. */
-  readonly #idleCallbacks: (() => void)[] = [];
-  readonly #idleWaiters = {
+  /** The callers of `#waitUntil`: their callbacks, by their conditions. */
+  readonly #conditions = new Map<() => boolean, () => void>();
+  readonly #waiters = {
     hasWork: false,
     flush: (): void => {
-      if (this.#broker.edge.outstanding === 0) for (const callback of this.#idleCallbacks.splice(0)) callback();
-      this.#idleWaiters.hasWork = this.#idleCallbacks.length > 0;
+      for (const [isMet, end] of this.#conditions) if (isMet()) end();
+      this.#waiters.hasWork = this.#conditions.size > 0;
     },
   };
   /** The parts with work for the end of a turn. */
@@ -104,7 +104,7 @@ export class BrokerRunner implements BrokerPort {
     const { clock, broker, logger } = options;
     this.#broker = broker;
     this.#turnEnd = new TurnList(options.checksInvariants ?? false);
-    this.#turnEnd.setOrder([this.#pausedReaders, this.#idleWaiters]);
+    this.#turnEnd.setOrder([this.#pausedReaders, this.#waiters]);
     this.traffic = new Traffic(clock, broker.time);
     const { wake } = this;
     this.#wakeTimer = new WakeTimer(clock, wake);
@@ -314,13 +314,27 @@ export class BrokerRunner implements BrokerPort {
 
   /** Resolves when all requests of clients have been answered, or after `boundMs`. */
   waitUntilAnswered(boundMs: number): Promise<void> {
+    return this.#waitUntil(() => this.#broker.edge.outstanding === 0, boundMs);
+  }
+
+  /** Resolves when this node has applied what its sessions have requested so far, or after `boundMs`. */
+  waitUntilApplied(boundMs: number): Promise<void> {
+    let isApplied: (() => boolean) | null = null;
+    // The settlements of this turn are proposed only at its end.
+    return this.#waitUntil(() => (isApplied ??= this.#broker.edge.watchProposals())(), boundMs);
+  }
+
+  /** Tests the condition at the end of each turn. */
+  #waitUntil(isMet: () => boolean, boundMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#options.clock.setTimer(boundMs, resolve);
-      this.#idleCallbacks.push(() => {
+      const end = (): void => {
         timer.cancel();
+        this.#conditions.delete(isMet);
         resolve();
-      });
-      this.wakeFor(this.#idleWaiters);
+      };
+      const timer = this.#options.clock.setTimer(boundMs, end);
+      this.#conditions.set(isMet, end);
+      this.wakeFor(this.#waiters);
     });
   }
 
@@ -444,7 +458,7 @@ export class BrokerRunner implements BrokerPort {
 
   /** Names the node's links, which do their work after the broker's. */
   setLinks(links: TurnTask): void {
-    this.#turnEnd.setOrder([links, this.#pausedReaders, this.#idleWaiters]);
+    this.#turnEnd.setOrder([links, this.#pausedReaders, this.#waiters]);
   }
 
   #runTurn(): void {

@@ -9,6 +9,7 @@ import { findOtherProtocol } from './first-bytes.ts';
 import { OpenWireTranslator } from './translator.ts';
 import { WireOutput } from './wire-output.ts';
 import type { OpenWireOptions } from './openwire-options.ts';
+import type { FaultTolerantLogin } from './translator.ts';
 
 /** Translated frames are passed on when they have this size, so that the session can stop the reading in time. */
 const batchBytes = 64 * 1024;
@@ -16,6 +17,7 @@ const batchBytes = 64 * 1024;
 const sliceMs = 10;
 /** The session's frames are as large as the messages that the broker has accepted. */
 const noLimits = { headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: Infinity };
+const noSession: ConnectionHandlers = { data() {}, drain() {}, end() {}, close() {} };
 
 /**
  * Makes the connection of a JMS client look like that of a STOMP client. A `StompConnection` takes it like any other,
@@ -27,6 +29,8 @@ const noLimits = { headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax:
  *
  * No handler is called from inside one of the session's calls. Work that such a call causes is done at the end of the
  * turn.
+ *
+ * A client can log out and stay. Its session is then told of a close, and `awaitsSession` asks for the next one.
  */
 export class OpenWireConnection implements Connection {
   readonly remote: Address;
@@ -42,7 +46,8 @@ export class OpenWireConnection implements Connection {
   readonly #output: WireOutput;
   /** The charge for a large frame that the session has got but may not have read yet. */
   readonly #passedShare: BudgetShare;
-  #handlers!: ConnectionHandlers;
+  #handlers: ConnectionHandlers = noSession;
+  #isStarted = false;
   /** `ended`: no more frames are translated. `reported`: the session has been told so. */
   #input: 'new' | 'open' | 'ended' | 'reported' = 'new';
   /** The client has closed its side, perhaps behind frames that wait. */
@@ -68,7 +73,7 @@ export class OpenWireConnection implements Connection {
     this.#translator = new OpenWireTranslator(options, {
       onWork: () => this.#workAtTurnEnd(),
       onEnd: () => this.#endInput(),
-      isCongested: () => this.#output.isCongested,
+      onLoggedOut: () => this.#dismissSession(),
       log: (level, message, fields) => options.log[level](message, { client: formatAddress(this.remote), ...fields }),
     });
     this.#reservation = new FrameReservation(options.budget, {
@@ -84,22 +89,48 @@ export class OpenWireConnection implements Connection {
     this.#parser.version = '1.1';
   }
 
+  /** See `OpenWireTranslator.faultTolerantLogin`. */
+  get faultTolerantLogin(): FaultTolerantLogin | null {
+    return this.#translator.faultTolerantLogin;
+  }
+
+  /** Whether the transport has outlasted its last session. Another must then take the connection, or destroy it. */
+  get awaitsSession(): boolean {
+    return this.#handlers === noSession && this.#outputState !== 'ended';
+  }
+
   start(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
+    if (this.#isStarted) return this.#beginNextSession();
+    this.#isStarted = true;
     this.#transport.start({
       data: (chunk) => this.#handleData(chunk),
-      drain: () => handlers.drain(),
+      drain: () => this.#handlers.drain(),
       sent: () => {
-        handlers.sent?.();
+        this.#handlers.sent?.();
         if (this.#isTransportPaused && !this.#isPausedBySession) this.#workAtTurnEnd();
       },
-      outputClosed: () => handlers.outputClosed?.(),
+      outputClosed: () => this.#handlers.outputClosed?.(),
       end: () => {
         this.#hasClientEnded = true;
         this.#work();
       },
       close: (error) => this.#handleClose(error),
     });
+  }
+
+  #dismissSession(): void {
+    const handlers = this.#handlers;
+    this.#handlers = noSession;
+    this.#isPausedBySession = true;
+    handlers.close(null);
+  }
+
+  #beginNextSession(): void {
+    this.#outputState = 'open';
+    this.#output.beginSession();
+    this.#translator.renew();
+    this.resume();
   }
 
   write(chunk: Uint8Array, taken?: () => void): boolean {

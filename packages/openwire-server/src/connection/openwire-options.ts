@@ -1,12 +1,8 @@
 import type { Clock, InputBudget, Logger } from '@lockstep/kernel';
 import type { StompLimits } from '@lockstep/stomp-server';
 
-import type { KnownTemporaries } from '../session/known-temporaries.ts';
-
 /** What the translation needs to know of the STOMP connection that it feeds, and that no frame says. */
 export interface ServingConnection {
-  /** Null without a login. */
-  readonly user: string | null;
   readonly isRestricted: boolean;
   /** Its part of the budget for input. */
   readonly inputBytes: number;
@@ -22,9 +18,8 @@ export interface OpenWireOptions {
   /** The version of the program. */
   readonly version: string;
   readonly limits: StompLimits;
-  /** The next three are shared by all connections of the node. */
+  /** The next two are shared by all connections of the node. */
   readonly budget: InputBudget;
-  readonly temporaries: KnownTemporaries;
   readonly heartBeatTimers: Pick<Clock, 'monotonicMs' | 'setTimer'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -42,8 +37,8 @@ const loginWaitMs = 10 * 60_000;
 /**
  * The limits for the STOMP session behind an OpenWire connection. The client logs in only when its application first
  * uses the connection, which can be long after `createConnection`. So `limits.connectMs` applies to the handshake
- * instead.
+ * instead. A pool lets many JMS sessions share a connection, and one's transaction must not fail because of another's.
  */
 export function limitsBehindOpenWire(limits: StompLimits): StompLimits {
-  return { ...limits, connectMs: Math.max(limits.connectMs, loginWaitMs) };
+  return { ...limits, connectMs: Math.max(limits.connectMs, loginWaitMs), hasIndependentTransactions: true };
 }

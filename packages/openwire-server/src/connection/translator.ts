@@ -11,7 +11,6 @@ import { bodyTooLarge, javaTextBytesMax } from '../messages/jms-bodies.ts';
 import { WireMessageIds } from '../messages/message-ids.ts';
 import { ClientCommands } from '../session/client-commands.ts';
 import { JmsCommands } from '../session/jms-commands.ts';
-import { UserTemporaries } from '../session/known-temporaries.ts';
 import { Restoration } from '../session/restoration.ts';
 import { refusalOfError, StompRequests } from '../session/stomp-requests.ts';
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
@@ -25,22 +24,28 @@ import type { OpenWireOptions } from './openwire-options.ts';
 /*
  * The life of a connection:
  *
- *            WireFormatInfo            ConnectionInfo                CONNECTED          RemoveInfo
- *   greeting --------------> greeted ----------------> logging-in -------------> open -----------> leaving
- *       |                       |                           |                     |
- *       +-----------------------+---------------------------+---------------------+--> refusing
+ *            WireFormatInfo           ConnectionInfo               CONNECTED         RemoveInfo
+ *   greeting --------------> greeted ---------------> logging-in ------------> open -----------> leaving
+ *                              ^                                                                   | RECEIPT
+ *                              |    a new STOMP session              a further frame, or a second  v
+ *                              +---------------------- renewing <----------------------------- logged-out
  *
+ * Most clients close the socket after their logout. ActiveMQ's resource adapter keeps it in a pool, and logs in again.
+ *
+ * Each of the first four phases can end in `refusing`.
  * A client with `failover:` connects again as soon as its connection closes, and repeats what it has sent. So a client
  * that is refused for good stays connected for a moment.
  */
 type Phase =
-  | { readonly name: 'greeting' | 'leaving' }
-  | { readonly name: 'greeted'; readonly offer: ClientOffer }
+  | { readonly name: 'greeting' | 'greeted' | 'leaving' | 'logged-out' }
+  | { readonly name: 'renewing'; readonly login: Structure<'ConnectionInfo'> | null }
   | { readonly name: 'logging-in'; readonly login: Structure<'ConnectionInfo'> }
   | { readonly name: 'open'; readonly commands: JmsCommands; readonly isFaultTolerant: boolean }
   | { readonly name: 'refusing'; readonly refusal: JmsRefusal };
 
 const refusingMs = 1000;
+/** Shorter than the time for which the ended STOMP session keeps the connection open. */
+const loggedOutMs = 1000;
 /** The limit for the fields of a frame other than its properties and body, and for all frames before the login. */
 const fieldBytesMax = 64 * 1024;
 
@@ -68,13 +73,19 @@ function hasRoomIn(budget: InputBudget, bytes: number): boolean {
   return hasRoom;
 }
 
+export interface FaultTolerantLogin {
+  /** The client keeps this id when it fails over. */
+  readonly connectionId: string;
+  readonly isReconnect: boolean;
+}
+
 export interface TranslatorEvents {
   /** Frames for either side have been written, or input can be read again, outside a call of the translator. */
   onWork(): void;
   /** No more frames for the STOMP session follow, and the connection is to be closed. */
   onEnd(): void;
-  /** See `WireOutput.isCongested`. */
-  isCongested(): boolean;
+  /** The STOMP session has ended, and the client stays. It needs a new one, of which `renew` must tell. */
+  onLoggedOut(): void;
   log(level: 'info' | 'warn', message: string, fields: Record<string, string | number>): void;
 }
 
@@ -89,11 +100,11 @@ export class OpenWireTranslator {
   readonly #options: OpenWireOptions;
   readonly #events: TranslatorEvents;
   #phase: Phase = { name: 'greeting' };
-  /** Limits the phases `greeting` and `refusing`. */
+  /** Null in the phase `greeting`. */
+  #offer: ClientOffer | null = null;
+  /** Limits the phases `greeting`, `logged-out` and `refusing`. */
   #timer: Timer;
   #keepAlives: HeartBeats | null = null;
-  /** Undoes what the login has begun. */
-  #leave: (() => void) | null = null;
   #refusals = 0;
 
   constructor(options: OpenWireOptions, events: TranslatorEvents) {
@@ -105,16 +116,26 @@ export class OpenWireTranslator {
   /** Whether the client's next frame must wait. After a fail-over, it does not wait for the answer to its login. */
   get isWaiting(): boolean {
     const phase = this.#phase;
-    return phase.name === 'logging-in' || (phase.name === 'open' && phase.commands.consumers.isClosing);
+    if (phase.name === 'open') return phase.commands.consumers.isClosing;
+    return phase.name === 'logging-in' || phase.name === 'renewing';
   }
 
   get isLoggedIn(): boolean {
     return this.#phase.name === 'open';
   }
 
+  /** The login of a client with `failover:`, while the STOMP session checks it; otherwise null. */
+  get faultTolerantLogin(): FaultTolerantLogin | null {
+    const phase = this.#phase;
+    if (phase.name !== 'logging-in' || !phase.login.isFaultTolerant) return null;
+    const { connectionId, isReconnect } = phase.login;
+    return connectionId?.value ? { connectionId: connectionId.value, isReconnect } : null;
+  }
+
   /** Whether the connection stays open although the STOMP session has ended. */
   get delaysClose(): boolean {
-    return this.#phase.name === 'leaving' || this.#phase.name === 'refusing';
+    const { name } = this.#phase;
+    return name === 'leaving' || name === 'logged-out' || name === 'renewing' || name === 'refusing';
   }
 
   get frameBytesMax(): number {
@@ -130,7 +151,8 @@ export class OpenWireTranslator {
       const command = decodeStructure(frame.bytes);
       if (command.kind === 'ShutdownInfo') return this.#shutDown();
       if (phase.name === 'open') return this.#handleCommand(command, phase.commands);
-      if (phase.name === 'greeted') return this.#handleBeforeLogin(command, phase.offer);
+      if (phase.name === 'greeted') return this.#handleBeforeLogin(command);
+      if (phase.name === 'logged-out') return this.#awaitSession(command.kind === 'ConnectionInfo' ? command : null);
       if (phase.name === 'greeting') return this.#greet(command);
     } catch (error) {
       if (!(error instanceof MalformedData)) throw error;
@@ -149,7 +171,7 @@ export class OpenWireTranslator {
     const phase = this.#phase;
     if (frame.command === 'MESSAGE') return phase.name === 'open' ? phase.commands.deliver(frame) : undefined;
     if (frame.command === 'RECEIPT') return this.stomp.answer(frame, null);
-    if (frame.command === 'CONNECTED') return phase.name === 'logging-in' ? this.#open(phase.login) : undefined;
+    if (frame.command === 'CONNECTED') return phase.name === 'logging-in' ? this.#open(phase.login, frame) : undefined;
     const refusal = refusalOfError(frame);
     if (frame.header('refused') === undefined) this.#handleLastError(frame, refusal);
     else this.stomp.answer(frame, refusal);
@@ -164,6 +186,14 @@ export class OpenWireTranslator {
     if (this.#phase.name !== 'greeting') this.client.send({ kind: 'KeepAliveInfo' });
   }
 
+  /** A new STOMP session has begun after `onLoggedOut`. */
+  renew(): void {
+    const phase = this.#phase;
+    if (phase.name !== 'renewing') return;
+    this.#enter({ name: 'greeted' });
+    if (phase.login !== null) this.#handleBeforeLogin(phase.login);
+  }
+
   /** Stops all timers. */
   close(): void {
     this.#timer.cancel();
@@ -172,8 +202,7 @@ export class OpenWireTranslator {
   }
 
   #enter(phase: Phase): void {
-    this.#leave?.();
-    this.#leave = null;
+    if (this.#phase.name === 'open') this.#phase.commands.close();
     this.#phase = phase;
   }
 
@@ -187,7 +216,8 @@ export class OpenWireTranslator {
     this.client.send(brokerOffer(version));
     if (offer.version < wireVersion) return this.#refuseClient(unsupportedJmsFeature('version'));
     this.client.send({ kind: 'BrokerInfo', brokerId: { kind: 'BrokerId', value: `ID:${broker}` }, brokerName: broker });
-    this.#enter({ name: 'greeted', offer });
+    this.#offer = offer;
+    this.#enter({ name: 'greeted' });
     if (offer.expectsEveryMs === 0) return;
     // `HeartBeats` sends after half of this time. The STOMP session watches the client's silence.
     const sendMs = 2 * Math.max(Math.floor(offer.expectsEveryMs / 3), 50);
@@ -199,23 +229,23 @@ export class OpenWireTranslator {
   }
 
   /** @throws MalformedData */
-  #handleBeforeLogin(command: AnyStructure, offer: ClientOffer): void {
+  #handleBeforeLogin(command: AnyStructure): void {
     if (command.kind === 'KeepAliveInfo' || command.kind === 'ConnectionControl') return;
     if (command.kind === 'BrokerInfo') return this.#refuseClient(unsupportedJmsFeature('network'));
     if (command.kind !== 'ConnectionInfo') throw new MalformedData(`a ${command.kind} comes before the login`);
-    const headers = connectHeaders(command, offer);
+    const headers = connectHeaders(command, this.#offer!);
     const refusal = refuseOversizedHeaders(headers, this.#options.limits);
     if (refusal !== null) return this.#refuseClient(refusal, command);
     this.#enter({ name: 'logging-in', login: command });
     this.stomp.write('CONNECT', headers);
   }
 
-  #open(login: Structure<'ConnectionInfo'>): void {
-    const { broker, limits, clock, budget, temporaries, serving, findObstacle } = this.#options;
+  #open(login: Structure<'ConnectionInfo'>, connected: Frame): void {
+    const { limits, clock, budget, serving, findObstacle } = this.#options;
     const obstacle = findObstacle();
     if (obstacle !== null) return this.#refuseClient(new JmsRefusal('unsupported', obstacle), login);
     const { stomp, client } = this;
-    const { user, isRestricted } = serving();
+    const { isRestricted } = serving();
     const { isFaultTolerant, isReconnect } = login;
     const onWork = (): void => this.#events.onWork();
     const onFailed = (refusal: JmsRefusal): void => this.#refuseClient(refusal);
@@ -227,23 +257,16 @@ export class OpenWireTranslator {
     });
     const context = {
       ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted },
-      ids: new WireMessageIds(broker, isFaultTolerant),
+      ids: new WireMessageIds(connected.header('session') ?? '', isFaultTolerant),
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
       ownChosenNameOf: (fullName: string) => serving().ownChosenNameOf(fullName),
-      isCongested: () => this.#events.isCongested(),
       hasRoomFor: (bytes: number) => hasRoomIn(budget, bytes),
       refuse: (command: CommandHead, refusal: JmsRefusal) => this.#refuseCommand(command, refusal),
       end: onFailed,
+      interrupt: (cause: JmsRefusal) => this.#interrupt(cause),
     };
-    // Restricted clients without a login are one user, and must not learn each other's secret names.
-    const commands = new JmsCommands(context, isRestricted ? new UserTemporaries() : temporaries.enter(user), onWork);
-    this.#enter({ name: 'open', commands, isFaultTolerant });
-    this.#leave = () => {
-      restoration.cancel();
-      commands.temporaries.close();
-      if (!isRestricted) temporaries.leave(user);
-    };
+    this.#enter({ name: 'open', commands: new JmsCommands(context), isFaultTolerant });
     client.answer(login);
     onWork();
   }
@@ -254,8 +277,29 @@ export class OpenWireTranslator {
       if (!this.isLoggedIn) return;
       this.#enter({ name: 'leaving' });
       // The RECEIPT confirms all earlier frames, so `Connection.close` returns when the acknowledgements are stored.
-      this.stomp.write('DISCONNECT', [], () => this.client.answer(command));
+      this.stomp.write('DISCONNECT', [], () => {
+        this.client.answer(command);
+        this.#enter({ name: 'logged-out' });
+        this.#timer = this.#options.clock.setTimer(loggedOutMs, () => this.#awaitSession(null));
+      });
     });
+  }
+
+  #awaitSession(login: Structure<'ConnectionInfo'> | null): void {
+    this.#timer.cancel();
+    this.#enter({ name: 'renewing', login });
+    this.#events.onLoggedOut();
+  }
+
+  /** See `JmsContext.interrupt`. */
+  #interrupt(cause: JmsRefusal): void {
+    if (this.#phase.name !== 'open') return;
+    const { consumers, producers } = this.#phase.commands;
+    this.#events.log('info', 'client must reconnect', { reason: cause.message });
+    if (producers.hasUnrepeatableSends) this.client.report(cause);
+    consumers.abandonAll();
+    this.#enter({ name: 'leaving' });
+    this.#events.onEnd();
   }
 
   /** The client's last command. It usually follows the RemoveInfo of the connection. */

@@ -12,7 +12,7 @@ const ownBytesMax = 128 * 1024;
 export class WireOutput {
   readonly #transport: Connection;
   /** When the transport has sent `wireBytes`, it has sent the translation of `stompBytes`. */
-  readonly #marks = new Fifo<{ readonly wireBytes: number; readonly stompBytes: number }>();
+  #marks = new Fifo<{ readonly wireBytes: number; readonly stompBytes: number }>();
   #wireBytes = 0;
   #stompBytes = 0;
   #sentStompBytes = 0;
@@ -39,6 +39,13 @@ export class WireOutput {
   /** Whether the client sends commands without reading their answers, which the session does not see. */
   get isCongested(): boolean {
     return this.#transport.sentBytes < this.#ownEnds[0];
+  }
+
+  /** A new session counts its output from 0. */
+  beginSession(): void {
+    this.#marks = new Fifo();
+    this.#stompBytes = 0;
+    this.#sentStompBytes = 0;
   }
 
   /** `stompBytes`: how much of the session's output these bytes stand for; 0: they are the translator's own. */

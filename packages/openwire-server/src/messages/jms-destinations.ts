@@ -1,4 +1,4 @@
-import { bareName, destinationName, kindOf, readName } from '@lockstep/kernel';
+import { bareName, destinationName, isTemporary, kindOf, readName } from '@lockstep/kernel';
 
 import type { Structure } from '../codec/layouts.ts';
 
@@ -32,8 +32,9 @@ export function isJmsTopic({ variant }: JmsDestination): boolean {
   return variant === 'topic' || variant === 'tempTopic';
 }
 
-export function isJmsTemporary({ variant }: JmsDestination): boolean {
-  return variant === 'tempQueue' || variant === 'tempTopic';
+/** Also true for an ordinary queue or topic that has the full name of a temporary destination. */
+export function isJmsTemporary({ variant, name }: JmsDestination): boolean {
+  return variant === 'tempQueue' || variant === 'tempTopic' || isTemporary(name);
 }
 
 /** Returns the parts of a composite destination, or the destination alone. */

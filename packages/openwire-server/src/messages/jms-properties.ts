@@ -26,7 +26,7 @@ const obeyedNames: ReadonlySet<string> = new Set([
 
 /** Headers that are no properties, because they belong to the frame or become fields of the JMS message. */
 const fieldNames: ReadonlySet<string> = new Set([
-  ...['message-id', 'subscription', 'destination', 'content-length', 'redelivered', 'delivery-count'],
+  ...['message-id', 'subscription', 'ack', 'destination', 'content-length', 'redelivered', 'delivery-count'],
   ...['timestamp', 'persistent', 'priority', 'expires', 'reply-to', 'correlation-id', 'type', 'user-id'],
   ...['JMSXGroupID', 'JMSXGroupSeq', 'original-destination', 'dead-letter-reason', 'dead-letter-error'],
 ]);

@@ -73,21 +73,26 @@ function numberIn(headers: Headers, name: string): number {
   return Number.isFinite(value) ? Math.trunc(value) : 0;
 }
 
-/**
- * JMSRedelivered is true if this is above 0. A dead letter has the count with which it has died, by which the client
- * would give it up at once. So it begins at 0, as in ActiveMQ.
- */
+/** JMSRedelivered is true if this is above 0. */
 function redeliveriesOf(headers: Headers): number {
-  if (headers.has('dead-letter-reason')) return 0;
-  return isMarkedOnly(headers) ? 1 : Math.max(numberIn(headers, 'delivery-count') - 1, 0);
+  return isMarkedOnly(headers) ? 1 : countedDeliveriesOf(headers);
 }
 
 /**
- * An application may have seen the message, but no delivery of it has failed: as after a fail-over, or `lockstep
+ * A dead letter has the count with which it has died, by which the client would give it up at once. So it has none, as
+ * in ActiveMQ.
+ */
+function countedDeliveriesOf(headers: Headers): number {
+  return headers.has('dead-letter-reason') ? 0 : Math.max(numberIn(headers, 'delivery-count') - 1, 0);
+}
+
+/**
+ * An application may have seen the message, but no delivery of it has counted: as after a fail-over, or `lockstep
  * retry`.
  */
 function isMarkedOnly(headers: Headers): boolean {
-  return headers.get('redelivered') === 'true' && numberIn(headers, 'delivery-count') <= 1;
+  const mark = headers.has('dead-letter-reason') ? 'lockstep-dead-letter-redelivered' : 'redelivered';
+  return headers.get(mark) === 'true' && countedDeliveriesOf(headers) === 0;
 }
 
 function encodeProperties(headers: Headers): Buffer | null {
@@ -99,7 +104,7 @@ function encodeProperties(headers: Headers): Buffer | null {
   if (cause !== undefined) properties.set('dlqDeliveryFailureCause', { type: 'string', value: cause });
   // With `maximumRedeliveries=0`, the client would reject such a message unseen. It spares those that have this
   // property, which ActiveMQ sets when the broker redelivers.
-  else if (isMarkedOnly(headers) && !properties.has('redeliveryDelay'))
+  if (isMarkedOnly(headers) && !properties.has('redeliveryDelay'))
     properties.set('redeliveryDelay', { type: 'long', value: 0n });
   return properties.size === 0 ? null : encodePrimitiveMap(properties);
 }

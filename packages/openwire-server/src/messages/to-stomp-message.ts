@@ -77,7 +77,8 @@ function translateFields(
   if (mayBeRepeated && Buffer.byteLength(jmsId ?? '') <= duplicateIdBytesMax) add('duplicate-id', jmsId);
   // The header `persistent` of a MESSAGE says whether the message is on disk, and most topic messages are not.
   if (isPersistent && parts.some(isJmsTopic)) add('jms-persistent', 'true');
-  if (parts.some(isJmsTemporary)) add('lockstep-temporary', 'check');
+  // A transaction that a late reply could fail would get the same request again and again.
+  if (parts.some(isJmsTemporary)) add('lockstep-temporary', message.transactionId === null ? 'check' : 'optional');
   if (priority !== defaultJmsPriority) add('priority', String(priority));
   if (expiration > 0) add('expires', String(Math.min(expiration, Number.MAX_SAFE_INTEGER)));
   if (replyTo !== null) add('reply-to', toStompDestination(splitJmsDestination(replyTo), temporary));

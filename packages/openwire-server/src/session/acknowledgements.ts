@@ -11,6 +11,8 @@ type Ack = Structure<'MessageAck'>;
 
 /** A dead letter keeps 256 bytes of its `error`. */
 const causeLengthMax = 256;
+/** The client describes its redelivery policy before the application's exception, which would then be cut off. */
+const policyDescription = /:RedeliveryPolicy \{[^}]*\}/;
 /** By this much the broker's time may lag behind this node's clock. */
 const expiryMarginMs = 100;
 
@@ -18,15 +20,6 @@ const unmatched = new JmsRefusal(
   'invalid-frame',
   'An acknowledgement does not match the order in which the messages were delivered. Those between its first and its last message stay unacknowledged, and return when the consumer is closed.',
 );
-
-/**
- * Whether the client has recognised a message that it had before a fail-over. It gives the message up, or reports it
- * without a range if an open transaction has received it.
- */
-function isOfDuplicate({ ackType, poisonCause, firstMessageId }: Ack): boolean {
-  if (ackType === ackTypes.delivered) return firstMessageId === null;
-  return ackType === ackTypes.poison && poisonCause?.message?.startsWith('Suppressing duplicate') === true;
-}
 
 /**
  * Translates the seven kinds of acknowledgement.
@@ -40,8 +33,8 @@ function isOfDuplicate({ ackType, poisonCause, firstMessageId }: Ack): boolean {
  *   expired       a message has expired in its buffer                the message returns, and expires by its policy
  *   unmatched     a range is of no use to it                         an ACK for each
  *
- * Outside a transaction, an acknowledgement of a message that the consumer does not hold is ignored. It stems from
- * before a fail-over, and the message is delivered again.
+ * Outside a transaction, the acknowledgement of a delivery from an earlier connection is ignored. The message has
+ * returned to its queue, and is delivered again.
  */
 export class Acknowledgements {
   readonly #context: JmsContext;
@@ -62,28 +55,28 @@ export class Acknowledgements {
     else if (ackType === ackTypes.delivered || ackType === ackTypes.redelivered)
       this.#noteReceived(ack, consumer, last);
     else this.#settle(ack, consumer, last);
-    if (last !== null && isOfDuplicate(ack)) consumer?.noteWithheld(last);
-    consumer?.preventStall();
+    if (consumer === undefined) return;
+    consumer.isInRedeliveryDelay = ackType === ackTypes.redelivered;
+    if (transactionId === null && (isDone || ackType === ackTypes.redelivered || ackType === ackTypes.poison))
+      consumer.mayRollBackItself = false;
+    consumer.preventStall();
   }
 
   #find(consumer: JmsConsumer, id: Structure<'MessageId'> | null): HeldDelivery | null {
-    if (id === null) return null;
-    const { isFaultTolerant, ids } = this.#context;
-    return isFaultTolerant
-      ? consumer.held.find(id.brokerSequence, ids.fromWire(id))
-      : consumer.held.get(id.brokerSequence);
+    const sequence = id === null ? null : this.#context.ids.sequenceOf(id);
+    return sequence === null ? null : consumer.held.get(sequence);
   }
 
   /**
    * The deliveries that the acknowledgement covers. Null: more lie between its ends than it counts, so it would settle
-   * messages that the application has not seen. That happens if messages come in another order after a fail-over.
+   * messages that the application has not seen. That happens if the client sorts its buffer by priority.
    */
   #rangeOf(ack: Ack, consumer: JmsConsumer, last: HeldDelivery): HeldDelivery[] | null {
     if (ack.ackType === ackTypes.individual || ack.messageCount <= 1) return [last];
     const { held } = consumer;
-    const first = ack.firstMessageId === null ? held.first : this.#find(consumer, ack.firstMessageId);
-    // Without its first message, nothing says which of the deliveries before `last` the client means.
-    return first === null ? [last] : held.range(first, last, ack.messageCount);
+    // If the first delivery is not held, it is older than all that are: it is settled, or of an earlier connection.
+    const first = this.#find(consumer, ack.firstMessageId) ?? held.first!;
+    return held.range(first, last, ack.messageCount);
   }
 
   #addToTransaction(ack: Ack, consumer: JmsConsumer | undefined, last: HeldDelivery | null): void {
@@ -106,12 +99,14 @@ export class Acknowledgements {
 
   #settle(ack: Ack, consumer: JmsConsumer, last: HeldDelivery): void {
     const { client } = this.#context;
+    if (ack.ackType === ackTypes.expired) consumer.markExpired(last);
+    else consumer.markSeen(last);
     const range = this.#rangeOf(ack, consumer, last);
     const covered = range ?? new Set([this.#find(consumer, ack.firstMessageId) ?? last, last]);
     const deliveries = [...covered].filter(({ isCommitting }) => !isCommitting);
     const needsReceipt = ack.responseRequired && range !== null && deliveries.length > 0;
     for (const delivery of deliveries) {
-      const nack = consumer.getsCopies ? null : this.#nackHeaders(ack, delivery);
+      const nack = consumer.getsCopies ? null : this.#nackHeaders(ack, consumer, delivery);
       const isAnswered = needsReceipt && delivery === deliveries.at(-1);
       const onAnswer = isAnswered ? (refusal: JmsRefusal | null): void => client.answer(ack, refusal) : undefined;
       consumer.writeSettlement(nack === null ? 'ACK' : 'NACK', delivery, nack ?? [], onAnswer);
@@ -122,9 +117,15 @@ export class Acknowledgements {
   }
 
   /** Null: the delivery gets an ACK. */
-  #nackHeaders({ ackType, poisonCause }: Ack, { expiresAtMs }: HeldDelivery): StompHeaders | null {
+  #nackHeaders(
+    { ackType, poisonCause }: Ack,
+    consumer: JmsConsumer,
+    { expiresAtMs }: HeldDelivery,
+  ): StompHeaders | null {
     if (ackType === ackTypes.poison) {
-      const cause = poisonCause?.message ?? 'The JMS client has rejected the message.';
+      // If the application has really failed the message, it will do so once more.
+      if (consumer.mayRollBackItself) return [['action', 'release']];
+      const cause = poisonCause?.message?.replace(policyDescription, '') ?? 'The JMS client has rejected the message.';
       return [
         ['action', 'dead-letter'],
         ['error', cause.slice(0, causeLengthMax)],

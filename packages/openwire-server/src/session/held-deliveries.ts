@@ -1,17 +1,27 @@
-/** A message that a consumer has got and not settled. */
-export interface HeldDelivery {
+/** What a MESSAGE says about its delivery. */
+export interface DeliveryFacts {
   /** The number of the delivery on its connection. The client names it in its acknowledgements. */
   readonly sequence: number;
   readonly messageId: string;
+  /** Its name in ACK and NACK. It differs from `messageId` if the connection has that message from another queue too. */
+  readonly ackId: string;
+  readonly deliveryCount: number;
+  /** The size of the frame. */
   readonly bytes: number;
   /** 0: it does not expire. */
   readonly expiresAtMs: number;
+}
+
+/** A message that a consumer has got and not settled. */
+export interface HeldDelivery extends DeliveryFacts {
   /** It no longer counts in the subscription's prefetch window. */
   isKept: boolean;
   /** The client has said that its application has received it. Implies `isKept`. */
   isReported: boolean;
   /** A COMMIT that acknowledges it is unanswered, so no other frame may settle it. */
   isCommitting: boolean;
+  /** The session has delivered it again while `isCommitting`, and expects an ACK for that delivery too. */
+  owesAck: boolean;
   previous: HeldDelivery | null;
   next: HeldDelivery | null;
 }
@@ -28,16 +38,21 @@ export class HeldDeliveries {
   windowBytes = 0;
   unreportedMessages = 0;
   readonly #bySequence = new Map<number, HeldDelivery>();
+  /** The latest delivery with each `ackId`. Null until `findLatest` is called, because most consumers never need it. */
+  #byAckId: Map<string, HeldDelivery> | null = null;
 
-  add(sequence: number, messageId: string, bytes: number, expiresAtMs: number): void {
+  add({ sequence, messageId, ackId, deliveryCount, bytes, expiresAtMs }: DeliveryFacts): void {
     const delivery: HeldDelivery = {
       sequence,
       messageId,
+      ackId,
+      deliveryCount,
       bytes,
       expiresAtMs,
       isKept: false,
       isReported: false,
       isCommitting: false,
+      owesAck: false,
       previous: this.last,
       next: null,
     };
@@ -45,6 +60,7 @@ export class HeldDeliveries {
     else this.last.next = delivery;
     this.last = delivery;
     this.#bySequence.set(sequence, delivery);
+    this.#byAckId?.set(ackId, delivery);
     this.windowMessages++;
     this.windowBytes += bytes;
     this.unreportedMessages++;
@@ -58,15 +74,9 @@ export class HeldDeliveries {
     return this.#bySequence.get(sequence) ?? null;
   }
 
-  /**
-   * After a fail-over, the client names a message by its delivery on the earlier connection. Then only the id counts.
-   */
-  find(sequence: number, messageId: string | null): HeldDelivery | null {
-    const named = this.#bySequence.get(sequence);
-    if (named?.messageId === messageId) return named;
-    let delivery = this.first;
-    while (delivery !== null && delivery.messageId !== messageId) delivery = delivery.next;
-    return delivery;
+  findLatest(ackId: string): HeldDelivery | null {
+    this.#byAckId ??= new Map([...this.#bySequence.values()].map((delivery) => [delivery.ackId, delivery]));
+    return this.#byAckId.get(ackId) ?? null;
   }
 
   /**
@@ -88,6 +98,14 @@ export class HeldDeliveries {
     this.windowBytes -= delivery.bytes;
   }
 
+  /** The session has delivered the message again, so it counts in the window again. */
+  markInWindow(delivery: HeldDelivery): void {
+    if (!delivery.isKept) return;
+    delivery.isKept = false;
+    this.windowMessages++;
+    this.windowBytes += delivery.bytes;
+  }
+
   markReported(delivery: HeldDelivery): void {
     this.markKept(delivery);
     if (!delivery.isReported) this.unreportedMessages--;
@@ -96,6 +114,7 @@ export class HeldDeliveries {
 
   remove(delivery: HeldDelivery): void {
     if (!this.#bySequence.delete(delivery.sequence)) return;
+    if (this.#byAckId?.get(delivery.ackId) === delivery) this.#byAckId.delete(delivery.ackId);
     this.markReported(delivery);
     const { previous, next } = delivery;
     if (previous === null) this.first = next;

@@ -9,7 +9,6 @@ import { JmsTransactions } from './jms-transactions.ts';
 import { watchesTemporaries } from './subscribe-request.ts';
 import type { AnyStructure, Structure } from '../codec/layouts.ts';
 import type { JmsContext } from './jms-context.ts';
-import type { UserTemporaries } from './known-temporaries.ts';
 
 /**
  * Passes each command of a client that has logged in to the part that translates it. All JMS sessions of the connection
@@ -24,9 +23,9 @@ export class JmsCommands {
   readonly #transactions: JmsTransactions;
   readonly #acknowledgements: Acknowledgements;
 
-  constructor(context: JmsContext, known: UserTemporaries, onAnnounced: () => void) {
+  constructor(context: JmsContext) {
     this.#context = context;
-    this.temporaries = new JmsTemporaries(context, known, onAnnounced);
+    this.temporaries = new JmsTemporaries(context);
     this.consumers = new JmsConsumers(context, this.temporaries);
     this.#transactions = new JmsTransactions(context, this.consumers);
     this.#acknowledgements = new Acknowledgements(context, this.#transactions);
@@ -42,7 +41,8 @@ export class JmsCommands {
         return this.producers.send(command);
       case 'MessageAck':
         // The advisories of the client's library need no acknowledgement, and its consumer is not found.
-        return this.#acknowledgements.handle(command, this.consumers.find(command.consumerId));
+        this.#acknowledgements.handle(command, this.consumers.find(command.consumerId));
+        return this.#transactions.endIfDue();
       case 'MessagePull':
         this.consumers.find(command.consumerId)?.pull(command.timeout);
         return client.answer(command);
@@ -85,6 +85,13 @@ export class JmsCommands {
     else if (id?.kind === 'SessionId') this.producers.removeSession(id.value);
     if (id?.kind !== 'ConsumerId' && id?.kind !== 'SessionId') return client.answer(command);
     this.consumers.close(command, () => client.answer(command));
+    this.#transactions.endIfDue();
+  }
+
+  /** Stops all timers. */
+  close(): void {
+    this.#context.restoration.cancel();
+    this.#transactions.close();
   }
 
   /** Handles a MESSAGE. */

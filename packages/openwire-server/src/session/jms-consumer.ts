@@ -5,7 +5,7 @@ import { RecentMap } from '@lockstep/kernel';
 import { HeldDeliveries } from './held-deliveries.ts';
 import type { Draft, Structure } from '../codec/layouts.ts';
 import type { StompHeaders } from '../stomp-headers.ts';
-import type { HeldDelivery } from './held-deliveries.ts';
+import type { DeliveryFacts, HeldDelivery } from './held-deliveries.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { OnAnswer } from './stomp-requests.ts';
 import type { SubscribeTranslation } from './subscribe-request.ts';
@@ -18,6 +18,14 @@ const silentShares = { usual: 0.5, optimized: 0.65 } as const;
 const groupsMax = 1024;
 const pullMsMax = 2 ** 31 - 1;
 
+/** What a client that closes a consumer says about the deliveries that its application has received. */
+export interface LastReceived {
+  /** The application has received no later delivery. Infinity: the client does not know. */
+  readonly sequence: number;
+  /** False: the number may be that of another consumer's delivery. */
+  readonly isOfConsumer: boolean;
+}
+
 /** One JMS consumer or browser, and the STOMP subscription that serves it. */
 export class JmsConsumer {
   readonly id: Draft<'ConsumerId'> & { readonly sessionId: number };
@@ -28,6 +36,10 @@ export class JmsConsumer {
   /** 0: the client pulls each message. */
   readonly prefetch: number;
   readonly held: HeldDeliveries = new HeldDeliveries();
+  /** The client has rolled deliveries back, and keeps them until its redelivery delay has passed. */
+  isInRedeliveryDelay = false;
+  /** The client has failed over, and may roll this consumer's first transaction back although nothing has failed. */
+  mayRollBackItself: boolean;
   readonly #context: JmsContext;
   readonly #request: SubscribeTranslation;
   readonly #silentShare: number;
@@ -35,10 +47,10 @@ export class JmsConsumer {
   #state: 'waiting' | 'subscribing' | 'subscribed' | 'closed' = 'waiting';
   /** The `lockstep-pull` of a pull that has arrived before the subscription was confirmed. */
   #earlyPull: string | null = null;
-  /** The `lockstep-pull` of the latest pull, and the delivery that has answered it. */
-  #lastPull: { readonly limit: string; answer: number | null } | null = null;
   /** The application has received the deliveries up to this one. It may have received more. */
   #seenSequence = -Infinity;
+  /** The last delivery that the client has found expired. It names that one as received, even ahead of its buffer. */
+  #expiredSequence = -Infinity;
   #groups: RecentMap<number, true> | null = null;
 
   constructor(
@@ -52,6 +64,7 @@ export class JmsConsumer {
     this.subscription = subscription;
     this.isBrowser = info.isBrowser;
     this.getsCopies = request.getsCopies;
+    this.mayRollBackItself = context.restoration.isReplaying;
     this.#context = context;
     this.#request = request;
     this.#silentShare = info.optimizesAcks ? silentShares.optimized : silentShares.usual;
@@ -94,7 +107,6 @@ export class JmsConsumer {
   #writePull(limit: string): void {
     const { stomp, client } = this.#context;
     this.#earlyPull = null;
-    this.#lastPull = { limit, answer: null };
     const headers: StompHeaders = [
       ['id', this.subscription],
       ['destination', this.#request.destination],
@@ -107,24 +119,30 @@ export class JmsConsumer {
     });
   }
 
-  /**
-   * The client's library has withheld this delivery from its application, because it had the message before a
-   * fail-over. If it was the answer to a pull, the application still waits, and the library does not ask again.
-   */
-  noteWithheld({ sequence }: HeldDelivery): void {
-    if (this.#lastPull?.answer === sequence) this.#writePull(this.#lastPull.limit);
-  }
-
   /** Ends a pull or a browse. */
   dispatchNothing(): void {
     this.#context.client.send({ kind: 'MessageDispatch', consumerId: this.id });
   }
 
-  /** `bytes`: the size of its MESSAGE. */
-  dispatch(message: Draft<'Message'>, messageId: string, sequence: number, bytes: number): void {
-    const { destination = null, redeliveryCounter = 0, expiration = 0 } = message;
-    this.held.add(sequence, messageId, bytes, expiration);
-    if (this.#lastPull !== null) this.#lastPull.answer = sequence;
+  /**
+   * Handles a redelivery that the client still has: the broker took the message back without counting a failure, as
+   * with the lease of this node, and now gives it to the same consumer. The client's copy then stands for the new
+   * delivery. False: the client has no such copy, and must get the message.
+   */
+  adopt(ackId: string, deliveryCount: number): boolean {
+    // A pull needs its answer.
+    const delivery = this.getsCopies || this.prefetch === 0 ? null : this.held.findLatest(ackId);
+    if (delivery?.deliveryCount !== deliveryCount) return false;
+    const wasKept = delivery.isKept;
+    delivery.owesAck = delivery.isCommitting;
+    this.held.markInWindow(delivery);
+    if (wasKept) this.#keep(delivery);
+    return true;
+  }
+
+  dispatch(message: Draft<'Message'>, facts: DeliveryFacts): void {
+    const { destination = null, redeliveryCounter = 0 } = message;
+    this.held.add(facts);
     this.#context.client.send({
       kind: 'MessageDispatch',
       consumerId: this.id,
@@ -175,6 +193,17 @@ export class JmsConsumer {
     this.#seenSequence = Math.max(this.#seenSequence, sequence);
   }
 
+  /** A COMMIT has acknowledged the delivery. */
+  noteCommitted(delivery: HeldDelivery): void {
+    if (delivery.owesAck && !this.isClosed) this.writeSettlement('ACK', delivery, []);
+    this.held.remove(delivery);
+    this.mayRollBackItself = false;
+  }
+
+  markExpired({ sequence }: HeldDelivery): void {
+    this.#expiredSequence = sequence;
+  }
+
   #keep(delivery: HeldDelivery): void {
     // A restricted user may keep little. With a receipt, the refusal only leaves the message in the window.
     const onAnswer = this.#context.isRestricted ? (): void => {} : undefined;
@@ -184,44 +213,56 @@ export class JmsConsumer {
     this.held.markKept(delivery);
   }
 
-  writeSettlement(command: 'ACK' | 'NACK', { messageId }: HeldDelivery, more: StompHeaders, onAnswer?: OnAnswer): void {
-    const headers: StompHeaders = [['subscription', this.subscription], ['message-id', messageId], ...more];
+  writeSettlement(command: 'ACK' | 'NACK', { ackId }: HeldDelivery, more: StompHeaders, onAnswer?: OnAnswer): void {
+    const headers: StompHeaders = [['subscription', this.subscription], ['message-id', ackId], ...more];
     this.#context.stomp.write(command, headers, onAnswer);
   }
 
   /**
-   * Ends the subscription. The deliveries up to `lastSeenSequence` return as redelivered and count one more delivery,
-   * by which the next consumer's redelivery policy goes on. The later ones return as if they had never been sent.
-   * `onClosed` is called when the last frame for that has been written.
+   * Ends the subscription, and returns its deliveries in three ways:
+   *
+   *   the application                  marked   counted   NACK with `action`
+   *   has received it                  yes      yes       rollback
+   *   may have received it             yes      no        release
+   *   has certainly not received it    no       no        none: `lockstep-last-seen` returns it
+   *
+   * The next consumer's redelivery policy goes on with the count. `onClosed` is called when the last frame has been
+   * written.
    */
-  close(lastSeenSequence: number, onClosed: () => void): void {
+  close(last: LastReceived, onClosed: () => void): void {
     const { stomp } = this.#context;
     const isSubscribed = this.#state === 'subscribing' || this.#state === 'subscribed';
     this.#state = 'closed';
     if (!isSubscribed) return onClosed();
-    const seen = this.#findSeen(Math.max(lastSeenSequence, this.#seenSequence));
-    const rolledBack = seen.filter(({ isCommitting }) => !isCommitting);
+    const isCertain = last.isOfConsumer || this.held.get(last.sequence) !== null;
+    const seenSequence = Math.max(
+      this.#seenSequence,
+      isCertain && last.sequence !== this.#expiredSequence ? last.sequence : -Infinity,
+    );
+    const marked = this.#listUpTo(Math.max(seenSequence, last.sequence));
+    const returned = marked.filter(({ isCommitting }) => !isCommitting);
     this.held.clear();
     const id: StompHeaders[number] = ['id', this.subscription];
-    const lastSeen = seen.at(-1)?.messageId ?? 'none';
+    const lastSeen = marked.at(-1)?.messageId ?? 'none';
     const unsubscribe = (): void => {
       stomp.write('UNSUBSCRIBE', this.getsCopies ? [id] : [id, ['lockstep-last-seen', lastSeen]]);
       onClosed();
     };
-    if (rolledBack.length === 0) return unsubscribe();
+    if (returned.length === 0) return unsubscribe();
     // Without the drain, the subscription would get these messages again.
     stomp.write('UNSUBSCRIBE', [id, ['drain', 'true']]);
-    // A rollback goes through the log, while unseen messages return at once. So they wait, or they would overtake it.
-    for (const delivery of rolledBack) {
-      const onAnswer = delivery === rolledBack.at(-1) ? unsubscribe : undefined;
-      this.writeSettlement('NACK', delivery, [['action', 'rollback']], onAnswer);
+    // A NACK goes through the log, while unseen messages return at once. So they wait, or they would overtake it.
+    for (const delivery of returned) {
+      const action = delivery.sequence <= seenSequence ? 'rollback' : 'release';
+      const onAnswer = delivery === returned.at(-1) ? unsubscribe : undefined;
+      this.writeSettlement('NACK', delivery, [['action', action]], onAnswer);
     }
   }
 
-  #findSeen(lastSequence: number): HeldDelivery[] {
-    const seen: HeldDelivery[] = [];
-    if (this.getsCopies) return seen;
-    for (let at = this.held.first; at !== null && at.sequence <= lastSequence; at = at.next) seen.push(at);
-    return seen;
+  #listUpTo(lastSequence: number): HeldDelivery[] {
+    const deliveries: HeldDelivery[] = [];
+    if (this.getsCopies) return deliveries;
+    for (let at = this.held.first; at !== null && at.sequence <= lastSequence; at = at.next) deliveries.push(at);
+    return deliveries;
   }
 }

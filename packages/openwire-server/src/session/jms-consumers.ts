@@ -9,12 +9,15 @@ import { translateConsumerInfo } from './subscribe-request.ts';
 import type { CommandHead, Structure } from '../codec/layouts.ts';
 import type { DeliveryTranslation } from '../messages/to-jms-message.ts';
 import type { StompHeaders } from '../stomp-headers.ts';
+import type { LastReceived } from './jms-consumer.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { JmsTemporaries } from './jms-temporaries.ts';
 import type { OnAnswer } from './stomp-requests.ts';
 
 /** The value of `RemoveInfo.lastDeliveredSequence` with which a client says that it does not know. */
 const unknownSequence = -2;
+const nothingReceived: LastReceived = { sequence: -Infinity, isOfConsumer: true };
+const anyReceived: LastReceived = { sequence: Infinity, isOfConsumer: false };
 /** The sequence numbers of a connection begin at the time of its login, multiplied by this. */
 const sequencesPerMs = 1000;
 /** Replaces the fields that could keep a received chunk alive. */
@@ -41,7 +44,7 @@ export class JmsConsumers {
   /**
    * A client that closes a consumer names the last delivery that its application has received, which may be one of an
    * earlier connection. The numbers of a later connection are greater, so that none of its deliveries then counts as
-   * seen. If the nodes' clocks differ, unseen messages can be marked, but a seen one never stays unmarked.
+   * seen. If the nodes' clocks differ, an earlier number can be greater than all of this connection, and says nothing.
    */
   #lastSequence: number;
 
@@ -58,6 +61,10 @@ export class JmsConsumers {
 
   hasSession(sessionId: number): boolean {
     return [...this.#bySubscription.values()].some(({ id }) => id.sessionId === sessionId);
+  }
+
+  get isAnyInRedeliveryDelay(): boolean {
+    return [...this.#bySubscription.values()].some(({ isInRedeliveryDelay }) => isInRedeliveryDelay);
   }
 
   add(info: Structure<'ConsumerInfo'>): void {
@@ -84,7 +91,7 @@ export class JmsConsumers {
     this.#byKey.set(key, entry);
     this.#bySubscription.set(consumer.subscription, consumer);
     const onAnswer: OnAnswer = (answer) => {
-      if (answer !== null) this.#remove(key, -Infinity);
+      if (answer !== null) this.#remove(key, nothingReceived);
       for (const command of entry.waiting.splice(0)) client.answer(command, answer);
     };
     restoration.carryOut((handle) => consumer.subscribe(handle), onAnswer);
@@ -104,7 +111,7 @@ export class JmsConsumers {
   restorePrefetch({ consumerId, prefetch }: Structure<'ConsumerControl'>): void {
     const info = consumerId === null ? null : this.#byKey.get(keyOfId(consumerId))?.replayed;
     if (!info || prefetch <= 0) return;
-    this.#remove(keyOfId(consumerId!), Infinity);
+    this.#remove(keyOfId(consumerId!), anyReceived);
     this.#context.restoration.asReplayed(() => this.add({ ...info, prefetch }));
   }
 
@@ -116,13 +123,18 @@ export class JmsConsumers {
     return this.#closing > 0;
   }
 
-  /** Closes the consumer, or the consumers of the session or connection, that the command names. */
-  close({ objectId, lastDeliveredSequence }: Structure<'RemoveInfo'>, onClosed: () => void): void {
-    const lastSeen = lastDeliveredSequence === unknownSequence ? Infinity : lastDeliveredSequence;
-    if (objectId?.kind === 'ConsumerId') this.#remove(keyOfId(objectId), lastSeen);
+  /**
+   * Closes the consumer, or the consumers of the session or connection, that the command names. For several consumers,
+   * the client names only the greatest of their last deliveries.
+   */
+  close({ objectId, lastDeliveredSequence: sequence }: Structure<'RemoveInfo'>, onClosed: () => void): void {
+    const isOfConsumer = objectId?.kind === 'ConsumerId';
+    const last =
+      sequence === unknownSequence || sequence > this.#lastSequence ? anyReceived : { sequence, isOfConsumer };
+    if (isOfConsumer) this.#remove(keyOfId(objectId), last);
     else {
       for (const [key, { consumer }] of this.#byKey)
-        if (objectId?.kind !== 'SessionId' || consumer.id.sessionId === objectId.value) this.#remove(key, lastSeen);
+        if (objectId?.kind !== 'SessionId' || consumer.id.sessionId === objectId.value) this.#remove(key, last);
     }
     if (this.isClosing) this.#onClosed = onClosed;
     else onClosed();
@@ -136,13 +148,13 @@ export class JmsConsumers {
       this.#context.stomp.write('UNSUBSCRIBE', [['id', subscription]]);
   }
 
-  #remove(key: string, lastSeenSequence: number): void {
+  #remove(key: string, last: LastReceived): void {
     const consumer = this.#byKey.get(key)?.consumer;
     if (consumer === undefined) return;
     this.#byKey.delete(key);
     this.#bySubscription.delete(consumer.subscription);
     this.#closing++;
-    consumer.close(lastSeenSequence, () => {
+    consumer.close(last, () => {
       if (--this.#closing > 0) return;
       const onClosed = this.#onClosed;
       this.#onClosed = null;
@@ -171,8 +183,19 @@ export class JmsConsumers {
     const messageId = frame.header('message-id')!;
     // This id marks the end of a browse, and the answer to a pull that has found nothing. No sender can choose it.
     if (messageId === '0') return consumer.dispatchNothing();
+    const ackId = frame.header('ack') ?? messageId;
+    const deliveryCount = frame.naturalNumber('delivery-count') ?? 1;
+    if (frame.header('redelivered') === 'true' && consumer.adopt(ackId, deliveryCount)) return;
     const sequence = ++this.#lastSequence;
     const message = toJmsMessage(frame, sequence, this.#translation);
-    consumer.dispatch(message, messageId, sequence, frame.head.end + frame.bodyLength);
+    const bytes = frame.head.end + frame.bodyLength;
+    consumer.dispatch(message, {
+      sequence,
+      messageId,
+      ackId,
+      deliveryCount,
+      bytes,
+      expiresAtMs: message.expiration ?? 0,
+    });
   }
 }

@@ -15,7 +15,7 @@ export interface JmsContext {
   readonly restoration: Restoration;
   readonly ids: WireMessageIds;
   readonly limits: StompLimits;
-  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'setTimer'>;
   /** The id that the client has given its connection. It is a part of the ids of its consumers and producers. */
   readonly connectionId: string;
   /** The client uses `failover:`. */
@@ -26,14 +26,14 @@ export interface JmsContext {
   windowBytesOf(subscription: string): number;
   /** See `ServingConnection.ownChosenNameOf`. */
   ownChosenNameOf(fullName: string): string | null;
-  /** Whether the client has left many of the translator's own commands unread. */
-  isCongested(): boolean;
   /** Whether the node's budget for input has this many bytes left. */
   hasRoomFor(bytes: number): boolean;
   /** Answers and logs a refusal that does not come from the STOMP session, which logs its own. */
   refuse(command: CommandHead, refusal: JmsRefusal): void;
   /** Tells the client's ExceptionListener, and closes the connection. */
   end(refusal: JmsRefusal): void;
+  /** Closes the connection at once, so that a client with `failover:` drops its deliveries and connects again. */
+  interrupt(cause: JmsRefusal): void;
 }
 
 /** Identifies a consumer or a producer within its connection. */

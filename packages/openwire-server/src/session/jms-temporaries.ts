@@ -1,11 +1,11 @@
 import {
   advisoryTopicName,
   bareName,
-  bareNameBytesMax,
   destinationName,
   isTemporary,
   kindOf,
   namedTemporaryName,
+  RecentMap,
   temporaryListDestination,
 } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
@@ -18,7 +18,6 @@ import type { CommandHead, Draft, Structure } from '../codec/layouts.ts';
 import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
 import type { StompHeaders } from '../stomp-headers.ts';
 import type { JmsContext } from './jms-context.ts';
-import type { TemporaryWatcher, UserTemporaries } from './known-temporaries.ts';
 import type { OnAnswer } from './stomp-requests.ts';
 
 /** The `id` of the subscription to the broker's list of temporary destinations. Those of consumers are numbers. */
@@ -29,38 +28,38 @@ export const temporaryAdvisoryTopics: Readonly<Record<'tempQueue' | 'tempTopic',
   tempTopic: jmsDestination('topic', bareName(advisoryTopicName('TempTopic'))),
 };
 
-/** The kinds of STOMP names that stand for temporary destinations. */
-const variantsByKind: ReadonlyMap<string | null, 'tempQueue' | 'tempTopic'> = new Map([
+/** A destination that is not among so many of the latest is announced again before its next request. */
+const announcedMax = 256;
+
+/** The JMS kinds of the STOMP names that stand for temporary destinations. */
+const variantsByKind: ReadonlyMap<string | null, JmsDestination['variant']> = new Map([
   ['named-temp-queue', 'tempQueue'],
   ['named-temp-topic', 'tempTopic'],
   ['temp-queue', 'tempQueue'],
   ['temp-topic', 'tempTopic'],
-  ['remote-temp-queue', 'tempQueue'],
-  ['remote-temp-topic', 'tempTopic'],
+  ['remote-temp-queue', 'queue'],
+  ['remote-temp-topic', 'topic'],
 ] as const);
 
 /**
  * The temporary destinations of a connection, and the advisories about them.
  *
  * The client refuses to send to a temporary destination that no advisory has announced. It gets an advisory for each
- * one of its own user, and for the `reply-to` of each message, before that message. It learns nothing else about other
- * users.
+ * one of its own user. Any other appears to it as an ordinary queue or topic with the secret full name, which it does
+ * not check, so that any connection can send the reply.
  */
-export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
+export class JmsTemporaries implements TemporaryTranslation {
   readonly #context: JmsContext;
-  readonly #known: UserTemporaries;
-  readonly #onAnnounced: () => void;
   /** The destinations that this connection has created: their STOMP names, by their short named form. */
   readonly #own = new Map<string, string>();
   /** The client's consumer of advisories; null: it has none. */
   #watching: Draft<'ConsumerId'> | null = null;
   #advisories = 0;
+  /** The latest destinations of which the client has been told; null: there were none so far. */
+  #announced: RecentMap<string, true> | null = null;
 
-  /** `onAnnounced`: commands for the client have been written, perhaps during the work of another connection. */
-  constructor(context: JmsContext, known: UserTemporaries, onAnnounced: () => void) {
+  constructor(context: JmsContext) {
     this.#context = context;
-    this.#known = known;
-    this.#onAnnounced = onAnnounced;
   }
 
   toStomp(destination: JmsDestination): string {
@@ -73,10 +72,10 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     return describe(this.#shownNameOf(name));
   }
 
-  /** Lets the client send to the `reply-to` of a request that it is about to get. It cannot send to a list with one. */
+  /** Lets the client send to the `reply-to` of a request that it is about to get, which may overtake the broker's list. */
   allowReply(replyTo: string): void {
-    if (isTemporary(replyTo) && !replyTo.includes(',') && bareName(replyTo).length <= bareNameBytesMax)
-      this.#known.remember(this.#shownNameOf(replyTo), this);
+    const name = this.#shownNameOf(replyTo);
+    if (name !== replyTo && this.#announced?.has(name) !== true) this.#announce(name, true);
   }
 
   /**
@@ -87,17 +86,13 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     return (isTemporary(name) ? this.#context.ownChosenNameOf(name) : null) ?? name;
   }
 
-  get isCongested(): boolean {
-    return this.#context.isCongested();
-  }
-
   handle(command: Structure<'DestinationInfo'>): void {
     const { client, limits, restoration } = this.#context;
     const head: CommandHead = { commandId: command.commandId, responseRequired: command.responseRequired };
     const destination = jmsDestination(command.destination?.variant ?? 'queue', command.destination?.name ?? '');
     const isAdded = command.operation === destinationOperations.add;
     // Any other destination comes into being with its first use.
-    if (!isJmsTemporary(destination))
+    if (!isJmsTemporary(destination) || isTemporary(destination.name))
       return isAdded ? client.answer(head) : this.#context.refuse(head, unsupportedJmsFeature('deletion'));
     const refusal = refuseOversizedHeaders(
       [
@@ -178,7 +173,6 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     const head: CommandHead = { commandId: info.commandId, responseRequired: info.responseRequired };
     if (this.#watching !== null) return client.answer(head);
     this.#watching = { ...info.consumerId!, connectionId };
-    this.#known.watch(this);
     if (isRestricted) return client.answer(head);
     const headers: StompHeaders = [
       ['id', listSubscription],
@@ -190,16 +184,15 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
   /** Handles a MESSAGE of `listSubscription`. */
   handleListed(frame: Frame): void {
     const name = frame.header('lockstep-temporary-destination') ?? '';
-    const exists = frame.header('lockstep-temporary') === 'created';
-    if (exists) this.#known.listed.add(name);
-    else this.#known.listed.delete(name);
-    this.announce(name, exists);
+    this.#announce(name, frame.header('lockstep-temporary') === 'created');
   }
 
-  announce(name: string, exists: boolean): void {
+  #announce(name: string, exists: boolean): void {
     const destination = describe(name);
     // The client knows its own, and would replace its object by one that it cannot delete.
     if (this.#watching === null || destination === null || this.#own.has(name)) return;
+    if (exists) (this.#announced ??= new RecentMap(announcedMax)).set(name, true);
+    else this.#announced?.delete(name);
     const topic = temporaryAdvisoryTopics[isJmsTopic(destination) ? 'tempTopic' : 'tempQueue'];
     const operation = exists ? destinationOperations.add : destinationOperations.remove;
     const message: Draft<'Message'> = {
@@ -210,12 +203,6 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
       dataStructure: { kind: 'DestinationInfo', destination, operation },
     };
     this.#context.client.send({ kind: 'MessageDispatch', consumerId: this.#watching, destination: topic, message });
-    this.#onAnnounced();
-  }
-
-  close(): void {
-    this.#watching = null;
-    this.#known.unwatch(this);
   }
 }
 

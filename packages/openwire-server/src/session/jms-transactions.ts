@@ -1,3 +1,5 @@
+import type { Timer } from '@lockstep/kernel';
+
 import { transactionOperations } from '../codec/layouts.ts';
 import { JmsRefusal, unsupportedJmsFeature } from '../jms-refusal.ts';
 import type { AnyStructure, CommandHead, Structure } from '../codec/layouts.ts';
@@ -21,10 +23,6 @@ interface OpenTransaction {
   failure: JmsRefusal | null;
 }
 
-const unheld = new JmsRefusal(
-  'rolled-back',
-  'The transaction acknowledges messages that this connection does not hold, as after a fail-over. They are delivered again.',
-);
 const acksMayBeLost = new JmsRefusal(
   'rolled-back',
   'The transaction was open during a fail-over, in which its acknowledgements may have been lost. Repeat it.',
@@ -45,7 +43,9 @@ export class JmsTransactions {
   readonly #consumers: JmsConsumers;
   readonly #open = new Map<number, OpenTransaction>();
   #lastName = 0;
-  #unheldCommits = 0;
+  /** Set while the connection waits for its end: see `#endStaleConnection`. */
+  #endTimer: Timer | null = null;
+  #isClosed = false;
 
   constructor(context: JmsContext, consumers: JmsConsumers) {
     this.#context = context;
@@ -96,7 +96,7 @@ export class JmsTransactions {
 
   /** Another consumer may get these messages, so the transaction's results must not be sent. */
   addUnheldAck(ack: Structure<'MessageAck'>): void {
-    this.fail(ack.transactionId!, unheld);
+    this.fail(ack.transactionId!, takenBack);
     this.#context.client.answer(ack);
   }
 
@@ -142,11 +142,9 @@ export class JmsTransactions {
     const obstacle = transaction.failure ?? this.#findObstacle(transaction);
     if (obstacle !== null) {
       this.#abort(transaction);
-      // One such commit can simply follow a fail-over. A further one shows that the client repeats its old copies, as it
-      // does if the fail-over has come during its redelivery delay.
-      if (obstacle === unheld && this.#context.isFaultTolerant && ++this.#unheldCommits > 1)
-        return this.#endStaleConnection(command);
-      return this.#context.refuse(command, asRollback(obstacle));
+      return obstacle === takenBack
+        ? this.#endStaleConnection(command)
+        : this.#context.refuse(command, asRollback(obstacle));
     }
     const { name, acknowledged } = transaction;
     if (!transaction.hasBegun && acknowledged.size === 0) return client.answer(command);
@@ -158,7 +156,7 @@ export class JmsTransactions {
     stomp.write('COMMIT', [['transaction', name]], (refusal) => {
       for (const [delivery, consumer] of acknowledged) {
         delivery.isCommitting = false;
-        if (refusal === null) consumer.held.remove(delivery);
+        if (refusal === null) consumer.noteCommitted(delivery);
       }
       if (refusal?.code === 'rolled-back') return this.#endStaleConnection(command);
       for (const consumer of new Set(acknowledged.values())) consumer.preventStall();
@@ -167,17 +165,36 @@ export class JmsTransactions {
   }
 
   /**
-   * The client still has the messages that the broker has taken back, perhaps a whole prefetch of them. After a rollback it
+   * The client has copies of messages that the broker has taken back, perhaps a whole prefetch of them. After a rollback it
    * would repeat each until its redelivery policy gives up, and make dead letters of the other messages in the transaction.
    * It drops them only with its connection. With `failover:`, the connection must end before the commit does.
    */
   #endStaleConnection(commit: CommandHead): void {
-    if (!this.#context.isFaultTolerant) this.#context.client.answer(commit, takenBack);
-    this.#context.end(takenBack);
+    const { client, clock, limits, isFaultTolerant } = this.#context;
+    if (!isFaultTolerant) {
+      client.answer(commit, takenBack);
+      return this.#context.end(takenBack);
+    }
+    if (this.#isClosed) return;
+    this.#endTimer ??= clock.setTimer(limits.sendWaitMs, () => this.#context.interrupt(takenBack));
+    this.endIfDue();
+  }
+
+  /**
+   * Must be called after each acknowledgement, and when a consumer has closed. A connection that is to end waits for
+   * the redelivery delays of its other consumers. Their copies would outlast it, and each would end the next connection.
+   */
+  endIfDue(): void {
+    if (this.#endTimer !== null && !this.#consumers.isAnyInRedeliveryDelay) this.#context.interrupt(takenBack);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#endTimer?.cancel();
   }
 
   #findObstacle({ acknowledged, isReplayed, sendingSession }: OpenTransaction): JmsRefusal | null {
-    for (const [delivery, { held }] of acknowledged) if (delivery.isCommitting || !held.has(delivery)) return unheld;
+    for (const [delivery, { held }] of acknowledged) if (delivery.isCommitting || !held.has(delivery)) return takenBack;
     // The client replays the messages of a transaction, but not its acknowledgements. If the connection has broken
     // between those and the commit, the commit would send the results of messages that are delivered again.
     const lacksAcks = isReplayed && acknowledged.size === 0 && sendingSession !== null;

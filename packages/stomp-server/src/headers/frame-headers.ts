@@ -137,7 +137,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['subscription', '`id` of the SUBSCRIBE.'],
       [
         'ack',
-        'STOMP 1.2, unless `ack:auto`: `id` for ACK and NACK. With `ack:client`, each delivery from a queue has a value of its own.',
+        'STOMP 1.2, unless `ack:auto`: `id` for ACK and NACK. With `ack:client`, each delivery from a queue has a value of its own. In 1.1, only if the connection holds the same message from another queue: this value as `message-id` then names the delivery.',
       ],
       ['destination', 'The queue or topic to which the message was sent.'],
       ['content-length', 'Length of the body. For clients of 1.0 and 1.1 only if the SEND had it.'],
@@ -153,6 +153,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['priority', '0 to 9.'],
       ['expires', 'When the message expires, in milliseconds since 1970. Omitted if it does not expire.'],
       ['dead-letter-reason', 'Dead letters only: why the message became one.'],
+      [
+        'lockstep-dead-letter-redelivered',
+        'Dead letters only: `true` if a consumer may have received it as one before.',
+      ],
       ['dead-letter-error', 'Dead letters only: `error` of the last NACK, or the refusal of the reply.'],
       ['x-lockstep-route', '`withheld`: the message is in a queue `A::Q`, and its sender may not write to `Q`.'],
       ['original-destination', "Dead letters and messages in a virtual topic's queue: where the message was sent."],

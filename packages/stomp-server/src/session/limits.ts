@@ -13,6 +13,8 @@ export interface StompLimits {
   readonly transactionFrames: number;
   /** Header blocks and bodies of all open transactions of one connection. */
   readonly transactionBytes: number;
+  /** The connection's transactions belong to independent users of it, so `transactionBytes` applies to each alone. */
+  readonly hasIndependentTransactions?: boolean;
   /** From accepting the connection to a complete CONNECT frame, milliseconds. */
   readonly connectMs: number;
   /** How long a frame waits while the broker does not accept requests before the client gets an ERROR, milliseconds. */

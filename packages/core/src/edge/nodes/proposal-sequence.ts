@@ -133,6 +133,11 @@ export class ProposalSequence {
     return this.#inFlight.size;
   }
 
+  /** Whether this node has applied the outcome of its proposals up to that number. */
+  hasCompleted(number: number): boolean {
+    return (this.#inFlight.peek()?.number ?? Infinity) > number;
+  }
+
   /** Size of the messages in flight: commands not applied here, and topic messages not acknowledged by the master. */
   get messageBytes(): number {
     return this.#messageBytes + this.publications.bytes;

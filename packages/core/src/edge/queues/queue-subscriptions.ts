@@ -341,7 +341,7 @@ export class QueueSubscriptions {
         destination: consumer.destination,
         size,
         priority: list.priority,
-        deadLetter: list.deadLetter,
+        deadLetter: list.deadLetter && queue.foundDeadLetterForDelivery,
         key: queue.keys === null ? undefined : list.found.key,
         expiresAtMs: list.expiresAtMs,
         redelivered: comesLate || redelivered,

@@ -129,6 +129,15 @@ export class Queue {
   }
 
   /**
+   * The details of the dead letter that `list` has just found. Its count includes the deliveries before its death, so
+   * only `returnedFlag` tells of later ones: see `Settler`.
+   */
+  get foundDeadLetterForDelivery(): DeadLetter {
+    const { deadLetter, isReturned, position } = this.list.found;
+    return isReturned || position < this.suspectBelow ? { ...deadLetter!, isRedelivered: true } : deadLetter!;
+  }
+
+  /**
    * Counted deliveries and flags of the message that `list` has just found, for a move out of this queue.
    * `suspectBelow` does not follow the message, so a message that may have been delivered gets `returnedFlag`.
    */

@@ -215,7 +215,9 @@ export class Deliveries {
       ackId = held.ackValue;
     }
     if (ackId === null || subscription.source !== 'queues') this.unrepeatable++;
-    const shownAckId = this.#writer.version === '1.2' ? ackId : null;
+    // Before 1.2, only a message that the client also has from another queue needs more than its `message-id`.
+    const isAmbiguous = ackId !== messageId && subscription.stamp === '' && subscription.source !== 'copies';
+    const shownAckId = this.#writer.version === '1.2' || isAmbiguous ? ackId : null;
     const { exchanges } = subscription;
     const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));
     const topic = subscription.showsTopics ? delivery.message.topic : null;
@@ -307,7 +309,7 @@ export class Deliveries {
       this.settlementCount++;
       return held;
     }
-    const messageId = version === '1.2' ? id.replace(SUFFIX, '') : id;
+    const messageId = id.replace(SUFFIX, '');
     if (this.#deliveredIds.has(messageId)) {
       if (this.#hasForeignStamp(id)) return 'void';
       const isVoid = this.#voidDeliveries.find(messageId) !== undefined || this.#deliveredIds.isIndividual(messageId);

@@ -90,6 +90,7 @@ export function writeMessageFrame(
     const { reason, error } = splitDeadLetterReason(message.deadLetter.reason);
     writer.header('dead-letter-reason', reason);
     if (error !== undefined) writer.header('dead-letter-error', error);
+    if (message.deadLetter.isRedelivered === true) writer.header('lockstep-dead-letter-redelivered', 'true');
     writer.header('original-destination', plainName(message.deadLetter.originalDestination));
   } else if (message.topic) writer.header('original-destination', plainName(message.topic));
   const sentVersion = versionOf(message.envelope);

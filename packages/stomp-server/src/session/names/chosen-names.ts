@@ -77,8 +77,11 @@ export class ChosenNames {
     return found ?? (command === 'SEND' ? notExisting(chosen) : notHeld(command, chosen));
   }
 
-  /** The full name for `reply-to`. A destination that does not exist gets one to which no reply is ever delivered. */
-  resolveReplyTo(chosen: string): string | FrameError {
+  /**
+   * The full name for `reply-to`, and for `lockstep-temporary:optional`. A destination that does not exist gets one to
+   * which nothing is ever delivered.
+   */
+  resolveOptional(chosen: string): string | FrameError {
     return this.#find('SEND', chosen) ?? this.#drawFullName(chosen);
   }
 

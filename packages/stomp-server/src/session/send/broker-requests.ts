@@ -59,7 +59,7 @@ const brokerRequests: readonly BrokerRequest[] = [
   {
     form: 'written',
     isAddress: (destination) => isChosenName(destination.trim()),
-    isRequested: (frame) => (readHeader(frame, temporaryActionHeader) ?? 'check') !== 'check',
+    isRequested: (frame) => isChange(readHeader(frame, temporaryActionHeader)),
     carryOut: changeTemporary,
   },
 ];
@@ -73,6 +73,11 @@ export function findBrokerRequest(
   for (const request of brokerRequests)
     if (request.form === form && request.isAddress(destination, parts)) return request;
   return null;
+}
+
+/** Also true for an invalid value, which `changeTemporary` refuses. */
+function isChange(action: string | null | FrameError): boolean {
+  return action !== null && action !== 'check' && action !== 'optional';
 }
 
 /** Claims or deletes a named temporary destination. */

@@ -21,5 +21,5 @@ export function resolveOwnReplyTo(
 /** The full name of one of the user's named temporary destinations. Its holder subscribes to it when it wants to. */
 export function resolveNamedReplyTo(written: string, context: SessionContext): string | FrameError {
   const chosen = readChosenName(written, context);
-  return chosen instanceof FrameError ? chosen : context.named.resolveReplyTo(chosen);
+  return chosen instanceof FrameError ? chosen : context.named.resolveOptional(chosen);
 }

@@ -7,8 +7,9 @@ import {
   mentionsExchange,
 } from '@lockstep/kernel';
 
-import { readHeaders } from '../../headers/header-rule.ts';
+import { readHeader, readHeaders } from '../../headers/header-rule.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
+import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
 import { FrameError } from '../frame-error.ts';
 import { resolveDestinations } from '../names/destination.ts';
 import { toQualifiedTargets } from '../names/qualified-names.ts';
@@ -88,13 +89,19 @@ export function resolveSendDestinations(
   frame: Frame,
   written: string,
   context: SessionContext,
-  names: SessionNames = context,
+  names: SessionNames = namesFor(frame, context),
 ): readonly string[] | FrameError {
   const asked = readHeaders(frame, routingHeaders);
   if (asked instanceof FrameError) return asked;
   const destinations = resolveDestinations('SEND', written, names, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   if (destinations instanceof FrameError) return destinations;
   return mayBeQualified(written) ? toQualifiedTargets(destinations, context) : destinations;
+}
+
+function namesFor(frame: Frame, context: SessionContext): SessionNames {
+  if (readHeader(frame, temporaryActionHeader) !== 'optional') return context;
+  const { temporary, exchanges, named } = context;
+  return { temporary, exchanges, named: { resolve: (_command, chosen) => named.resolveOptional(chosen) } };
 }
 
 /** Whether the frame is a SEND to `A::Q`, whose targets depend on the subscriptions and streams that exist. */

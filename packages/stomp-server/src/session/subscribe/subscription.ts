@@ -210,9 +210,16 @@ export class Subscription {
     return held;
   }
 
-  find(messageId: string): UnacknowledgedMessage | undefined {
-    const held = this.#byAckId.get(messageId);
-    return held?.subscription === this && held.messageId === messageId ? held : this.#copiesOf(messageId)?.[0];
+  /**
+   * Finds a delivery by its `ackId`, or by a `messageId` that several deliveries can share. Among those, it prefers one
+   * that no transaction has settled, so that each of a transaction's ACKs takes another.
+   */
+  find(id: string): UnacknowledgedMessage | undefined {
+    const named = this.#byAckId.get(id);
+    const held = named?.subscription === this ? named : undefined;
+    if (held?.transaction === null) return held;
+    const copies = this.#copiesOf(id);
+    return copies?.find(({ transaction }) => transaction === null) ?? held ?? copies?.[0];
   }
 
   /** Finds the message's delivery with this `order`, or a later delivery that has replaced it. */

@@ -199,13 +199,14 @@ export class OpenTransactions {
   addFrame(command: string, id: string, bytes: number, plan?: SendPlan): Transaction | FrameError {
     const transaction = this.find(command, id);
     if (transaction instanceof FrameError) return transaction;
-    const { transactionFrames, transactionBytes } = this.#limits;
+    const { transactionFrames, transactionBytes, hasIndependentTransactions = false } = this.#limits;
     if (transaction.frameCount >= transactionFrames) {
       const message = `${command}: more than ${transactionFrames} frames in transaction ${quoteForError(id)}`;
       return new FrameError({ code: 'too-large', message, hint: hintOf('transactionFrames') });
     }
-    if (this.#bytes + bytes > transactionBytes) {
-      const message = `${command}: more than ${transactionBytes} bytes in open transactions, with ${quoteForError(id)}`;
+    if ((hasIndependentTransactions ? transaction.bytes : this.#bytes) + bytes > transactionBytes) {
+      const where = hasIndependentTransactions ? 'transaction' : 'open transactions, with';
+      const message = `${command}: more than ${transactionBytes} bytes in ${where} ${quoteForError(id)}`;
       return new FrameError({ code: 'too-large', message, hint: hintOf('transactionBytes') });
     }
     const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
