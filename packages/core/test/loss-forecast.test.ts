@@ -115,6 +115,17 @@ t.test('expired, deadLetter and maxDeliveries cause conditional losses, and time
   t.same(changing.apply({ timeToLive: 1 }), { '/queue/a': 2 });
 });
 
+t.test('the end of deadLetterNonPersistent is a conditional loss of the messages that will expire', async (t) => {
+  const changing = new ChangingBench();
+  changing.apply({ expired: 'dead-letter', deadLetterNonPersistent: true });
+  for (const persistence of ['yes', 'no'] as const)
+    changing.bench.do(send('p', '/queue/a', 'x', { expiresAtMs: 1e9, persistence }));
+  t.match(changing.forecast({ expired: 'dead-letter', deadLetterNonPersistent: false }).losses, {
+    length: 1,
+    0: { key: 'expired', destroyed: 1, isConditional: true },
+  });
+});
+
 t.test('of many queues, the largest losses are listed and all are added up', async (t) => {
   const changing = new ChangingBench();
   changing.bench.do(...many(301, (i) => send('p', `/queue/q${i === 300 ? 77 : i % 100}`, 'x')));

@@ -52,6 +52,14 @@ for (const [name, policy, attributes] of [
   });
 }
 
+t.test('without deadLetterOnLoss, they count, and the message returns at once', async (t) => {
+  const bench = new Bench(everywhere({ deadLetterOnLoss: false, maxDeliveries: 1, redeliveryDelay: 1000 }));
+  bench.do(send('p', queue, 'm'));
+  t.same(loseConnections(bench, 20), ['m again #20']);
+  bench.do(settle('n', 1, 'requeue', tags(bench.do(subscribe('n', 1, queue)))));
+  t.equal(depthOf(bench, '/queue/ActiveMQ.DLQ'), 1, 'a NACK still ends it');
+});
+
 t.test('a policy turns the counting off', async (t) => {
   const bench = new Bench(everywhere({ countLostConnections: false }));
   bench.do(send('p', queue, 'm'));

@@ -91,24 +91,30 @@ t.test('the index limits small non-persistent messages', async (t) => {
   t.equal(answers.indexOf('p store-full'), depths(bench)[queue]);
 });
 
-t.test('a non-persistent message is dropped where another becomes a dead letter', async (t) => {
-  for (const outcome of ['requeue', 'dead-letter'] as const) {
-    const bench = new Bench(everywhere({ maxDeliveries: 1, deadLetterQueue: deadLetters }));
-    const held = bench.do(subscribe('c', 1, queue), sendTransient('dropped'), send('p', queue, 'kept'));
-    bench.do(settle('c', 1, outcome, tags(held)));
-    t.same(depths(bench), { [deadLetters]: 1 }, outcome);
-  }
-  const expiring = new Bench(everywhere({ expired: 'dead-letter', deadLetterQueue: deadLetters }));
-  const expiresAtMs = expiring.now + 100;
-  expiring.do(sendTransient('dropped', { expiresAtMs }), send('p', queue, 'kept', { expiresAtMs }));
-  expiring.now += 2000;
-  expiring.rest();
-  t.same(depths(expiring), { [deadLetters]: 1 }, 'expired');
-  const policy = everywhere({ maxMessages: 2, whenFull: 'dead-letter', deadLetterQueue: deadLetters });
-  const full = new Bench({ ...policy, hasQueueLimits: () => true });
-  full.do(sendTransient('dropped'), send('p', queue, 'kept'), sendTransient('3'), sendTransient('4'));
-  t.same(depths(full), { [queue]: 2, [deadLetters]: 1 }, 'queue full');
-});
+for (const deadLetterNonPersistent of [false, true])
+  t.test(
+    `a non-persistent message is ${deadLetterNonPersistent ? 'kept by the policy' : 'dropped'} where another becomes a dead letter`,
+    async (t) => {
+      const dying = { deadLetterQueue: deadLetters, deadLetterNonPersistent };
+      const count = deadLetterNonPersistent ? 2 : 1;
+      for (const outcome of ['requeue', 'dead-letter'] as const) {
+        const bench = new Bench(everywhere({ maxDeliveries: 1, ...dying }));
+        const held = bench.do(subscribe('c', 1, queue), sendTransient('transient'), send('p', queue, 'kept'));
+        bench.do(settle('c', 1, outcome, tags(held)));
+        t.same(depths(bench), { [deadLetters]: count }, outcome);
+      }
+      const expiring = new Bench(everywhere({ expired: 'dead-letter', ...dying }));
+      const expiresAtMs = expiring.now + 100;
+      expiring.do(sendTransient('transient', { expiresAtMs }), send('p', queue, 'kept', { expiresAtMs }));
+      expiring.now += 2000;
+      expiring.rest();
+      t.same(depths(expiring), { [deadLetters]: count }, 'expired');
+      const policy = everywhere({ maxMessages: 2, whenFull: 'dead-letter', ...dying });
+      const full = new Bench({ ...policy, hasQueueLimits: () => true });
+      full.do(sendTransient('transient'), send('p', queue, 'kept'), sendTransient('3'), sendTransient('4'));
+      t.same(depths(full), { [queue]: 2, [deadLetters]: count }, 'queue full');
+    },
+  );
 
 t.test('a snapshot keeps which messages are non-persistent', async (t) => {
   const bench = new Bench();

@@ -93,6 +93,7 @@ t.test(
       'JMSXUserID',
       'JMSXUserID:ann\nJMSXUserID',
       ' JMSXUserID',
+      'jms.JMSXUserID',
       'JMSXUserID\u00a0',
       'JMSXUserID\\c',
     ]) {

@@ -11,6 +11,8 @@ import { describeUser, quoteForError } from '@lockstep/kernel';
 import type { Frame } from '../../codec/index.ts';
 
 const jmsUserId = 'JMSXUserID';
+/** The selector of a JMS consumer takes the header `jms.NAME` for the property NAME. */
+const jmsUserIdNames: readonly string[] = [jmsUserId, `jms.${jmsUserId}`];
 
 /**
  * Adds `user-id` to the message of a restricted user, and keeps this user's duplicate ids apart from those of all other
@@ -48,7 +50,7 @@ export function withOriginalSender(block: Uint8Array, frame: Frame, sender: stri
  * `Frame.findOtherValue`), and does not refuse them, because a consumer may send a received message on.
  */
 export function withJmsUserId(block: Uint8Array, frame: Frame, user: string | null): Uint8Array {
-  const isClaimed = frame.findOtherValue(jmsUserId, () => false) !== undefined;
+  const isClaimed = jmsUserIdNames.some((name) => frame.findOtherValue(name, () => false) !== undefined);
   const rest = isClaimed ? withoutJmsUserId(block, frame) : block;
   if (user === null) return rest;
   return Buffer.concat([Buffer.from(`${jmsUserId}:${escapeText(user, frame.version, false)}\n`), rest]);
@@ -57,7 +59,7 @@ export function withJmsUserId(block: Uint8Array, frame: Frame, user: string | nu
 function withoutJmsUserId(block: Uint8Array, { rule }: Frame): Uint8Array {
   const isOther = (line: string): boolean => {
     const name = Buffer.from(line.slice(0, line.indexOf(':')), 'latin1').toString();
-    return escapeText(unescapeText(name, rule), '1.0', true).trim() !== jmsUserId;
+    return !jmsUserIdNames.includes(escapeText(unescapeText(name, rule), '1.0', true).trim());
   };
   // Latin-1 keeps every octet, also of invalid UTF-8.
   const lines = Buffer.from(block).toString('latin1').split('\n');
