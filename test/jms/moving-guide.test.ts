@@ -102,7 +102,8 @@ function essenceOf({ kind, body, headers, properties }: MessageDescription): obj
       typeof value === 'string' ? value.replaceAll(/[\0\p{Surrogate}\u{fffd}-\u{10ffff}]+/gu, '?') : value,
     );
   const shown = kind === 'MapMessage' ? readable(body) : body;
-  const { JMSXUserID: _sender, ...own } = properties;
+  // The broker sets this property.
+  const own = { ...properties, JMSXUserID: null };
   return { kind, body: shown, properties: readable(own), JMSMessageID, JMSCorrelationID, JMSType };
 }
 

@@ -183,7 +183,7 @@ const cases: readonly Case[] = [
       'l.yaml:2:24: destinations.0.maxDeliveries: -1: must be a whole number; 0 means no limit',
       "l.yaml:3:19: destinations.1.deadLetter: 'own': must be one of shared, individual, none",
       "l.yaml:3:36: destinations.1.deadLetterQueue: '/topic/t': must be a queue: /queue/NAME, or only NAME",
-      'l.yaml:3:63: destinations.1.maxDelivery: there is no such key; known keys: host, match, glob, maxDeliveries, countLostConnections, ackTimeout, strictGroupOrder, rateLimit, rateLimitPeriod, maxUnacknowledged, alarmAfter, deadLetter, deadLetterQueue, redeliveryDelay, redeliveryBackoff, redeliveryDelayMax, timeToLive, expired, maxMessages, maxBytes, countUnacknowledged, whenFull, deleteIdle, deleteIdleQueues, collectVirtualTopic, subscribeByName, stream, retain, retainFor, retainBytes, slowSubscriber, sharedSubscriptions, topics, selector',
+      'l.yaml:3:63: destinations.1.maxDelivery: there is no such key; known keys: host, match, glob, maxDeliveries, countLostConnections, ackTimeout, strictGroupOrder, rateLimit, rateLimitPeriod, maxUnacknowledged, alarmAfter, deadLetter, deadLetterQueue, deadLetterNonPersistent, deadLetterOnLoss, redeliveryDelay, redeliveryBackoff, redeliveryDelayMax, timeToLive, expired, maxMessages, maxBytes, countUnacknowledged, whenFull, deleteIdle, deleteIdleQueues, collectVirtualTopic, subscribeByName, stream, retain, retainFor, retainBytes, slowSubscriber, sharedSubscriptions, topics, selector',
     ],
   },
   {
