@@ -21,6 +21,7 @@ export const brokenBuildNames = [
   'waits-for-the-lease',
   'stores-repeated-jms-sends',
   'reports-a-false-rollback',
+  'repeats-wire-ids',
 ] as const;
 export type BrokenBuildName = (typeof brokenBuildNames)[number];
 
@@ -118,11 +119,25 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       {
         file: 'session/jms-transactions.js',
         from: 'client.answer(command, refusal && ',
-        to: "client.answer(command, name === '3' ? unheld : refusal && ",
+        to: "client.answer(command, name === '3' ? takenBack : refusal && ",
       },
     ],
     nemeses: [],
     breaks: 'phantoms',
+    needsJms: true,
+  },
+  'repeats-wire-ids': {
+    edits: [
+      { file: 'messages/message-ids.js', from: 'connectionId: `ID:${session}`', to: "connectionId: 'ID:broker'" },
+      {
+        file: 'messages/message-ids.js',
+        from: 'producerSequence: brokerSequence',
+        to: 'producerSequence: Number(messageId) || brokerSequence',
+      },
+      { file: 'session/jms-consumers.js', from: 'consumer.adopt(ackId, deliveryCount)', to: 'false' },
+    ],
+    nemeses: ['cut-off'],
+    breaks: 'deadLetters',
     needsJms: true,
   },
 };

@@ -133,6 +133,7 @@ t.test('a message that is found only in a dead letter queue is reported as such'
   const found = [from(deadLetterChannel), acknowledged('p-0', 'late'), settled('p-0', 'late')];
   t.same(broken(...stored, ...found), ['deadLetters']);
   t.same(broken(...stored, ...processed('p-0'), ...found), [], 'the broker has put a duplicate there');
+  t.same(broken({ type: 'noDeadLetters' }, ...stored, ...processed('p-0'), ...found), ['deadLetters']);
   t.end();
 });
 

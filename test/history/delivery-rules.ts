@@ -20,9 +20,13 @@ export function findStuck({ messages, events }: Records): readonly string[] {
   ];
 }
 
-/** Finds messages in a dead letter queue that no consumer has had. */
-export function findDeadLetters({ messages, deadLetters }: Records): readonly string[] {
-  return [...deadLetters].filter((id) => messages.get(id)?.deliveries.length === 0);
+/**
+ * Finds messages in a dead letter queue that no consumer has had: ActiveMQ puts the duplicates of other messages there.
+ * With the event `noDeadLetters`, it finds all.
+ */
+export function findDeadLetters({ messages, deadLetters, events }: Records): readonly string[] {
+  const isStrict = events.some(({ type }) => type === 'noDeadLetters');
+  return [...deadLetters].filter((id) => isStrict || messages.get(id)?.deliveries.length === 0);
 }
 
 /** Finds delivered messages that were never sent, or were sent in a transaction that was not committed. */

@@ -60,6 +60,8 @@ export type HistoryEvent = { readonly atMs: number } & (
     }
   /** A reader of a stream has not got every message once and in order. */
   | { readonly type: 'misread'; readonly line: string }
+  /** No application of the run gives a message up, and the broker promises not to do so for another reason. */
+  | { readonly type: 'noDeadLetters' }
   /** The queues count every message that is sent from now on. */
   | { readonly type: 'countsBegan' }
   /** The counts of a queue on each node, after the last message. */

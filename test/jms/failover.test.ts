@@ -57,8 +57,8 @@ async function killNodes(client: JmsClient, loops: readonly Loop[]): Promise<voi
     await until('the clients to go on', () => loops.every(({ rounds }, i) => rounds >= goals[i]!));
   };
   const findOwnNode = async (): Promise<ProcessNode | null> => {
-    const address = await client.address();
-    return cluster.nodes.find((node) => address?.endsWith(`:${new URL(openWireUriOf(node)).port}`)) ?? null;
+    for (const node of cluster.nodes) if (await client.isAt(openWireUriOf(node))) return node;
+    return null;
   };
   await progress();
   for (const findVictim of [async () => cluster.master(), findOwnNode]) {

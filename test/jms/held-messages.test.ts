@@ -153,9 +153,7 @@ for (const version of isShortRun ? (['6'] as const) : clientVersions) {
       await worker.allow(20);
       await worker.untilBegun(21);
       await line.close();
-      await until('the fail-over', async () =>
-        (await session.client.address())?.endsWith(new URL(openWireUriOf(other)).port),
-      );
+      await until('the fail-over', async () => session.client.isAt(openWireUriOf(other)));
       await worker.allow();
       await untilEmpty(queue);
       cluster.signal(node, 'SIGCONT');
@@ -217,7 +215,7 @@ for (const version of isShortRun ? (['6'] as const) : clientVersions) {
         const consumer = await session.consumer(queue);
         await untilBuffered(consumer, 10);
         line.abandon();
-        await until('the fail-over', async () => (await session.client.address())?.endsWith(new URL(uris[1]!).port));
+        await until('the fail-over', async () => session.client.isAt(uris[1]!));
         await session.send(queue, 'last');
         t.strictSame(await textsBefore('last', consumer), jobs);
         t.strictSame(session.client.heard, []);
@@ -253,9 +251,7 @@ for (const version of isShortRun ? (['6'] as const) : clientVersions) {
       const consumer = await session.consumer(queue);
       await untilBuffered(consumer, jobs.length);
       await cluster.kill(node);
-      await until('the fail-over', async () =>
-        (await session.client.address())?.endsWith(new URL(openWireUriOf(other)).port),
-      );
+      await until('the fail-over', async () => session.client.isAt(openWireUriOf(other)));
       await session.jms.createTemporaryQueue();
       await (await Worker.relaying(session, consumer, `${queue}.results`)).allow();
       await untilEmpty(queue);

@@ -76,9 +76,10 @@ export class JmsClient {
     return new JmsSession(this, session, await session.createProducer(null));
   }
 
-  /** The address of its present node; null: it has none. */
-  async address(): Promise<string | null> {
-    return (await this.connection.getTransport()).getRemoteAddress();
+  /** Whether it is connected to the port of that URI at present. */
+  async isAt(uri: string): Promise<boolean> {
+    const address = await (await this.connection.getTransport()).getRemoteAddress();
+    return address?.endsWith(`:${new URL(uri).port}`) === true;
   }
 
   async close(): Promise<void> {

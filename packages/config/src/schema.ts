@@ -120,7 +120,7 @@ const limits = sectionKey(
     transactionFrames: countKey('Maximum number of frames in a transaction.').prefault(50_000),
     transactionBytes: bytesKey(
       '1KiB',
-      'Maximum size of all open transactions of one connection, headers and bodies. Increase it with care: a very large COMMIT can delay the heartbeats of a busy master until it loses mastership.',
+      'Maximum size of all open transactions of one STOMP connection, or of one JMS transaction, headers and bodies. Increase it with care: a very large COMMIT can delay the heartbeats of a busy master until it loses mastership.',
     ).prefault('32MiB'),
     connectMs: durationKey(
       '100ms',

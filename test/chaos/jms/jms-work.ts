@@ -1,4 +1,6 @@
 /** The kinds of work that JMS applications do, and what each records in the history. */
+import { setTimeout as pause } from 'node:timers/promises';
+
 import { JavaException } from '../../jms/java.ts';
 import type { JavaConsumer, JavaDestination, JavaMessage } from '../../jms/jms-api.ts';
 import type { JmsSession } from '../../jms/jms-client.ts';
@@ -134,8 +136,8 @@ export function sendBatches(target: Source, paceMs: number): Work {
   };
 }
 
-/** Receives a few messages in each transaction, and sends a result for each to every output. */
-export function relay(input: Source, outputs: readonly Source[]): Work {
+/** Receives a few messages in each transaction, works on each for `workMs`, and sends a result to every output. */
+export function relay(input: Source, outputs: readonly Source[], workMs = 0): Work {
   return async (app, client) => {
     const session = await client.session('transacted');
     const consumer = await session.consumer(await find(session, input));
@@ -147,6 +149,7 @@ export function relay(input: Source, outputs: readonly Source[]): Work {
       await transactions.run(async () => {
         for (let count = 1; message !== null; count++) {
           await transactions.receive(message, input.channel);
+          if (workMs > 0) await pause(workMs);
           for (const [i, { channel }] of outputs.entries()) await transactions.send(to[i]!, channel);
           message = count < batchMessages ? await consumer.receiveNoWait() : null;
         }

@@ -36,7 +36,7 @@ export async function addJmsClients(
   const news = { destination: '/topic/jms.news', channel: 'jms.news' };
 
   for (const source of [single, batches, ...outputs]) clients.consume({ name: `${source.channel}.reader`, ...source });
-  // After a lost acknowledgement, the client makes a dead letter of a message that its application has already had.
+  context.history.add({ type: 'noDeadLetters' });
   clients.consume({ name: 'jms.finder', destination: '/queue/ActiveMQ.DLQ', channel: deadLetterChannel });
   for (const source of [input, events, requests, news]) clients.expect(source);
   add('jms.relay', relay(input, outputs));

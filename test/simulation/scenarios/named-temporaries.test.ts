@@ -103,6 +103,7 @@ t.test('a name outlives its node and the master, until nobody has claimed it for
   t.match(await refusalOf(run, ['SEND', { destination: name }]), /does not exist/);
   t.match(await refusalOf(run, ['SEND', { destination: fullName, 'lockstep-temporary': 'check' }]), /does not exist/);
   await run.request(responder, 'SEND', { destination: fullName }, 'a late reply is dropped');
+  await run.request(responder, 'SEND', { destination: name, 'lockstep-temporary': 'optional' }, 'and so is this one');
   await run.pass(2000);
   t.same(leftovers(run), []);
 });

@@ -291,3 +291,20 @@ t.test('a client that exceeds a limit for transactions, their frames or their by
     .client('SEND', { destination: '/queue/b', ...inT }, '1234567890');
   t.notOk(freed.session.isFinishing);
 });
+
+t.test('in 1.1, a transaction acknowledges each copy of a message that has come from two queues', async (t) => {
+  const tagsAfter = (...ids: readonly string[]): unknown => {
+    const subscribe = { id: 's', destination: '/queue/x.*', ack: 'client-individual' };
+    const bench = SessionBench.connected('1.1').client('SUBSCRIBE', subscribe).answer();
+    bench.written();
+    for (const tag of [-1, -2]) bench.deliver({ position: 11, tag });
+    const names = bench.written().map((frame) => /\nack:(.*)/.exec(frame)?.[1]);
+    t.same(names, [undefined, '11.2'], 'the second copy has a name of its own');
+    bench.client('BEGIN', inT);
+    for (const id of ids) bench.client('ACK', { subscription: 's', 'message-id': id, ...inT });
+    const commit = bench.client('COMMIT', inT).requests().at(-1)!;
+    return commit.type === 'commit' && commit.settlements.flatMap(({ tags }) => tags);
+  };
+  t.same(tagsAfter('11', '11'), [-1, -2]);
+  t.same(tagsAfter('11.2'), [-2]);
+});
