@@ -57,7 +57,8 @@ export class JmsObserver implements Observer {
     await send(watcher, { destination: lostQueue, persistent: 'true' }, 'lost');
     const deadLetters = await watcher.consumer(toActiveMqName(lostQueue).replace('//', '//DLQ.'));
     for (let count = 0; count < lostConnections; count++) {
-      const session = await this.#open(user, 'client');
+      // Only a transacted session gives a message up by the count with which it arrives.
+      const session = await this.#open(user, 'transacted');
       const consumer = await session.consumer(toActiveMqName(lostQueue));
       let isDead = false;
       await until('the message or its dead letter', async () => {

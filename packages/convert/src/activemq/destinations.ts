@@ -54,7 +54,8 @@ export function destinationsIn(bean: Bean): readonly string[] {
 
 /**
  * Returns the policy that matches ActiveMQ's defaults. There, a STOMP client's NACK makes the message a dead letter at
- * once, and a lost connection never makes it one. But it counts, and a JMS client gives a message up by that count.
+ * once, and a lost connection never makes it one. But it counts, and a transacted JMS session gives a message up by
+ * that count.
  */
 function defaultsOf(broker: ConvertedBroker): ConvertedPolicy {
   return { maxDeliveries: 1, ...(servesJms(broker) ? { deadLetterOnLoss: false } : { countLostConnections: false }) };

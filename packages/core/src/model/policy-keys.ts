@@ -161,7 +161,7 @@ const table = {
     scope: 'queues-and-topics',
     feature: 'deadLetterConditions',
     description:
-      "Whether a lost connection that `countLostConnections` counts can be a message's last delivery. With `false`, the message returns at once, as in ActiveMQ, and the redelivery policy of a JMS client decides by the count.",
+      "Whether a lost connection that `countLostConnections` counts can be a message's last delivery. With `false`, the message returns at once, as in ActiveMQ, and the redelivery policy of a transacted JMS session decides by the count.",
   },
   redeliveryDelay: {
     type: 'time',
