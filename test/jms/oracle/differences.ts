@@ -138,7 +138,7 @@ export const intendedDifferences: readonly IntendedDifference[] = [
       if (field !== 'properties.dlqDeliveryFailureCause')
         return field === 'properties.originalExpiration' && actual === undefined;
       if (step === 'an expired dead letter') return actual === 'String expired';
-      return String(expected).replace('java.lang.Throwable: ', '').startsWith(String(actual));
+      return String(expected).replaceAll(/java\.lang\.Throwable: |:RedeliveryPolicy \{.*?\}/g, '') === actual;
     },
     example: async (trial) => {
       const session = await trial.session();

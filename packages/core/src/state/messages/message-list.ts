@@ -7,6 +7,7 @@ import {
   nonPersistentFlag,
   persistentFlag,
   removedSlot,
+  returnedDeadFlag,
   returnedFlag,
   sharedFlag,
   withDeliveries,
@@ -329,8 +330,8 @@ export class MessageList {
 
   /** Marks the message as delivered, whether or not the delivery is ever counted. */
   setReturned(): void {
-    if ((this.#chunk.counts[this.#slot]! & returnedFlag) === 0)
-      this.#writableFound().counts[this.#slot]! |= returnedFlag;
+    const flags = this.deadLetter === null ? returnedFlag : returnedFlag | returnedDeadFlag;
+    if ((this.#chunk.counts[this.#slot]! & flags) !== flags) this.#writableFound().counts[this.#slot]! |= flags;
   }
 
   /** Removes the message that the last search has found. */

@@ -13,7 +13,7 @@ import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import { deadLetterBytesOf } from '../../model/dead-letter-reason.ts';
 import type { DeadLetter } from '../../model/effects.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
-import { returnedFlag } from '../messages/message-chunk.ts';
+import { returnedDeadFlag, returnedFlag } from '../messages/message-chunk.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';
 import type { QueueEpochs } from './queue-messages.ts';
@@ -128,13 +128,11 @@ export class Queue {
     return found.wasDelivered || found.position < this.suspectBelow;
   }
 
-  /**
-   * The details of the dead letter that `list` has just found. Its count includes the deliveries before its death, so
-   * only `returnedFlag` tells of later ones: see `Settler`.
-   */
+  /** The details of the dead letter that `list` has just found, and whether it may have been delivered as one. */
   get foundDeadLetterForDelivery(): DeadLetter {
-    const { deadLetter, isReturned, position } = this.list.found;
-    return isReturned || position < this.suspectBelow ? { ...deadLetter!, isRedelivered: true } : deadLetter!;
+    const { deadLetter, counts, position } = this.list.found;
+    const isRedelivered = (counts & returnedDeadFlag) !== 0 || position < this.suspectBelow;
+    return isRedelivered ? { ...deadLetter!, isRedelivered } : deadLetter!;
   }
 
   /**

@@ -7,7 +7,7 @@ import { readSettlements } from '../../model/commands/settlements-reader.ts';
 import type { DeadLetters, SettlementSink } from '../../model/commands/settlements-reader.ts';
 import type { Queue } from './queue.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
-import { deliveriesMax, returnedFlag, withDeliveries } from '../messages/message-chunk.ts';
+import { deliveriesMax, withDeliveries } from '../messages/message-chunk.ts';
 import { noTraits } from '../messages/message-traits.ts';
 import type { MessageStore } from '../messages/message-store.ts';
 import type { PendingCopies } from '../messages/pending-copies.ts';
@@ -114,8 +114,7 @@ export class Settler implements SettlementSink {
     const { priority, position, size } = list;
     queue.listener?.onDeadLetter(dead, count);
     assert(list.position === position, 'a listener has searched the list before a move to the dead letters');
-    // A count marks the message by itself. The flag is then free to say whether the dead letter has been delivered.
-    const counts = withDeliveries(count === 0 ? queue.foundCounts : queue.foundCounts & ~returnedFlag, count);
+    const counts = withDeliveries(queue.foundCounts, count);
     const { group } = list.found;
     const traits = { ...noTraits, deadLetter: queue.deadLetter(dead.reason), group };
     this.#messages.removeFound(queue, 'deadLettered');
