@@ -3,7 +3,7 @@ import type { QueueStatus } from '@lockstep/core';
 import type { Exchange } from '@lockstep/kernel';
 
 export type { ChangeResult, PolicyInForce, SettingsHistoryItem, SettingsView } from '@lockstep/config';
-export type { QueueStatus } from '@lockstep/core';
+export type { QueueContents, QueueStatus } from '@lockstep/core';
 export type {
   Alarm,
   ClusterMemberStatus,

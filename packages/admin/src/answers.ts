@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import type { NodeId } from '@lockstep/kernel';
-import type { Page } from '@lockstep/node';
+import type { Page, QueueAdminResult } from '@lockstep/node';
 import { NodeClock } from '@lockstep/platform';
 
 /** Schema of a number of items or bytes. */
@@ -25,17 +25,17 @@ export function nodeIdSchema(description: string): z.ZodType<NodeId> {
 /** The operation succeeded. Refusals are reported as `problem`. */
 export const done: z.ZodType<{ readonly done: true }> = z.object({ done: z.literal(true) }).meta({ id: 'Done' });
 
-export const queueAdminDone: z.ZodType<{ readonly done: true; readonly messages: number; readonly warning?: string }> =
-  z
-    .object({
-      done: z.literal(true),
-      messages: countSchema('Number of affected messages'),
-      warning: z
-        .string()
-        .exactOptional()
-        .describe('Present if a named queue was unknown, or a retry has left dead letters.'),
-    })
-    .meta({ id: 'DoneWithMessages' });
+export const queueAdminDone: z.ZodType<Extract<QueueAdminResult, { done: true }>> = z
+  .object({
+    done: z.literal(true),
+    messages: countSchema('Number of affected messages'),
+    warning: z
+      .string()
+      .exactOptional()
+      .describe('Present if a named queue was unknown, or a retry has left dead letters.'),
+    remains: z.literal(true).exactOptional().describe('A deleted queue still collects its topics; `warning` says why'),
+  })
+  .meta({ id: 'DoneWithMessages' });
 
 /** Error answer of the API (RFC 9457). */
 export const problem: z.ZodType = z
@@ -56,6 +56,11 @@ export const problem: z.ZodType = z
       .array(z.object({}).loose())
       .exactOptional()
       .describe('With `outdated`: the changes since the base revision'),
+    loss: z
+      .object({})
+      .loose()
+      .exactOptional()
+      .describe('With `outdated`: the present loss, which exceeds `acceptedLoss`'),
   })
   .meta({ id: 'Problem' });
 

@@ -1,8 +1,9 @@
 import { z } from 'zod';
 
-import type { SettingsEffect } from '@lockstep/config';
+import type { ChangeResult, SettingsEffect } from '@lockstep/config';
 
 import { countSchema } from './answers.ts';
+import { countInput, inputOf, textInput } from './inputs.ts';
 
 const text = z.string().describe('For people');
 const entry = (description: string): z.ZodType<string | null> => z.string().nullable().describe(description);
@@ -61,6 +62,17 @@ const sideEffect = z.object({
   destinations: z.array(z.string()).describe('The first ten names and patterns; empty: a whole host, or the broker'),
   text,
 });
+
+/** In the answer to a change, and as the limit in a request. */
+export const lossSchema: z.ZodType<ChangeResult['loss']> = inputOf({
+  destroyed: countInput.describe('Present messages that are destroyed'),
+  deadLettered: countInput.describe('Present messages that become dead letters'),
+  queues: z.array(textInput, { error: 'must be a list' }).optional().describe('The queues that lose them; absent: any'),
+});
+
+export const acceptedLossInput: z.ZodOptional<typeof lossSchema> = lossSchema
+  .optional()
+  .describe('`loss` of a dry run: refuse the change (409, with `loss`) if it removes more messages');
 
 export const effectSchema: z.ZodType<SettingsEffect> = z.object({
   queues: countSchema('Queues that get another policy or other permissions'),

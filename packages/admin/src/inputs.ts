@@ -156,8 +156,16 @@ export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | 
 export const queueListQuery: z.ZodType<{ readonly page: ListQuery; readonly hasPolicies: boolean } | null> = inputOf({
   ...pageKeys('queues'),
   with: matchingKey('policy', (given) => given === 'policy', '`policy` adds `policyMatch` to each row').optional(),
+  emptied: matchingKey(
+    'true',
+    (given) => given === 'true',
+    '`true` adds the queues that have been emptied, as far as the broker remembers them',
+  ).optional(),
 }).transform((values) =>
   Object.keys(values).length === 0
     ? null
-    : { page: toListQuery('queues', values), hasPolicies: values.with === 'policy' },
+    : {
+        page: { ...toListQuery('queues', values), ...(values.emptied !== undefined && { withEmptied: true }) },
+        hasPolicies: values.with === 'policy',
+      },
 );

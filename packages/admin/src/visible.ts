@@ -56,11 +56,12 @@ export async function* visibleQueues(
   queueAdmin: Pick<AdminNode['services']['queueAdmin'], 'list'>,
   access: Access,
   search = '',
+  withEmptied = false,
 ): AsyncGenerator<readonly QueueStatus[], void> {
   const isComplete = seesAll(access);
   const prefixes = isComplete ? null : (access.grantedPrefixes?.() ?? null);
   const narrowed = prefixes === null || prefixes.length > prefixesMax ? {} : { prefixes };
-  for await (const items of queuePages(queueAdmin, { ...narrowed, search }))
+  for await (const items of queuePages(queueAdmin, { ...narrowed, search, withEmptied }))
     yield isComplete ? items : items.filter(({ name }) => sees(access, name));
 }
 
@@ -72,7 +73,7 @@ export async function visibleQueuesPage(
 ): Promise<Page<QueueStatus>> {
   if (seesAll(access)) return queueAdmin.list(request);
   const page = new PageMaker(request, queueRows);
-  for await (const queues of visibleQueues(queueAdmin, access, request.search))
+  for await (const queues of visibleQueues(queueAdmin, access, request.search, request.withEmptied))
     for (const queue of queues) page.add(queue);
   return page.page();
 }

@@ -145,6 +145,7 @@ export class FakeNode implements RunningNode {
   }
 
   readonly queueAdmin: OperatorServices['queueAdmin'] = {
+    contents: async () => ({ through: 9, ready: 2, freedBytes: 80, held: 1, newer: 0 }),
     list: async (query) => {
       this.asked.push(JSON.stringify(query));
       const [page = [], ...rest] = query.after === null ? [this.queues(), ...this.furtherPages] : this.furtherPages;
@@ -228,6 +229,7 @@ export class FakeNode implements RunningNode {
   };
 
   readonly settings: OperatorServices['settings'] = {
+    localRevisions: [],
     read: async () => ({ value: this.appliedSettings.current, confirmed: true }),
     history: async () => ({ value: [], confirmed: true }),
     readForChange: async () => this.appliedSettings.current,

@@ -48,10 +48,14 @@ export async function importIntoRunning(
   const checked = await checkExport(file, flags, ports);
   const { damages } = checked;
   const settings = checked.settings && { document: checked.settings };
-  const change = settings && { ...settings, allowOpen: flags.allowOpen === true };
   // `checkSettings` sends the settings as a dry run. This also announces the virtual hosts that the settings add, so
   // that the broker accepts their messages before the settings are applied.
-  if (settings !== null) await checkSettings(settings, flags);
+  const acceptedLoss = settings === null ? undefined : await checkSettings(settings, flags);
+  const change = settings && {
+    ...settings,
+    allowOpen: flags.allowOpen === true,
+    ...(acceptedLoss && { acceptedLoss }),
+  };
   const blocks = new BlockSender(ports);
   const closingLine = await sendExport(checked, flags, blocks, ports);
   const answer =
@@ -184,16 +188,23 @@ async function importMissing(
 }
 
 /**
- * Checks the settings before any message is imported. On a terminal, it asks if they take something away.
+ * Checks the settings before any message is imported. On a terminal, it asks if they take something away, and
+ * returns the loss that the user has seen.
  * @throws CommandError
  */
-async function checkSettings(settings: object, flags: ImportRunningFlags): Promise<void> {
+async function checkSettings(settings: object, flags: ImportRunningFlags): Promise<ChangeResult['loss'] | undefined> {
   const plan = await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
   await checkHostRemovals(plan, flags);
-  if (!mayAsk(flags) || !needsConfirmation(plan, flags)) return;
+  if (!mayAsk(flags)) return undefined;
+  if (!needsConfirmation(plan, flags)) return plan.loss;
   await confirmPlan(plan, flags);
   // The answer may have taken long, and holds only for the settings that were in force before it.
-  await requestChange('/api/v1/settings', settings, flags, { dryRun: true, baseRevision: plan.revision });
+  await requestChange('/api/v1/settings', settings, flags, {
+    dryRun: true,
+    baseRevision: plan.revision,
+    acceptedLoss: plan.loss,
+  });
+  return plan.loss;
 }
 
 /** A dry run accepts the removal of a virtual host with messages, but the real change refuses it. @throws CommandError */

@@ -1,3 +1,5 @@
+import { parseJsonOrNull } from '@lockstep/kernel';
+
 /** Notation in which a message body is shown. */
 export type BodyForm = 'text' | 'json' | 'hex';
 
@@ -29,14 +31,26 @@ export function shownAs(body: Body, form: BodyForm): string {
   return form === 'json' ? (jsonText(body.text) ?? body.text) : body.text;
 }
 
-/** Indents a JSON object or list; null: the text is neither. */
+const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:"]+/g;
+/** Deeper levels are not indented further, or the text would grow with the square of its length. */
+const indentedLevelsMax = 40;
+
+/**
+ * Indents a JSON object or list; null: the text is neither. Only the blanks change. Parsing and writing it again would
+ * round large numbers, sort numeric keys and drop repeated ones.
+ */
 function jsonText(text: string): string | null {
-  if (!/^\s*[[{]/.test(text)) return null;
-  try {
-    return JSON.stringify(JSON.parse(text), null, 2);
-  } catch {
-    return null;
-  }
+  if (!/^\s*[[{]/.test(text) || parseJsonOrNull(text) === null) return null;
+  let depth = 0;
+  const newLine = (): string => `\n${'  '.repeat(Math.min(depth, indentedLevelsMax))}`;
+  const indent = (token: string): string => {
+    if (token === '{' || token === '[') depth++;
+    if (token === '}' || token === ']') depth--;
+    if (token === '{' || token === '[' || token === ',') return token + newLine();
+    if (token === '}' || token === ']') return newLine() + token;
+    return token === ':' ? ': ' : token;
+  };
+  return text.match(jsonTokens)!.map(indent).join('');
 }
 
 const lineBytes = 16;

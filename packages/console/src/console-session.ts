@@ -2,9 +2,9 @@ import type { ListedHost } from '@lockstep/admin/types';
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
-import { ask, whenLoggedOut } from './api/ask.ts';
+import { ask, whenForbidden, whenLoggedOut } from './api/ask.ts';
 import { useResource } from './api/polled-resource.ts';
-import { currentHost, hasHosts, hostHref, knownHosts } from './virtual-host.ts';
+import { currentHost, hostHref, knownHosts } from './virtual-host.ts';
 
 /** The response to `GET /api/v1/session`. */
 export interface ConsoleSession {
@@ -18,7 +18,13 @@ export interface ConsoleSession {
   readonly administers: boolean;
   /** Whether the user may see the whole broker. */
   readonly watches: boolean;
+  /** Present if the broker has virtual hosts, even if the user may use none of them. */
+  readonly hasHosts?: true;
 }
+
+const hostsPath = 'api/v1/hosts';
+/** The key in the tab's storage that tells the login page why it appears. */
+const endedKey = 'lockstep-session-ended';
 
 const known = signal<ConsoleSession | null>(null);
 /** Null: the node has not answered yet. */
@@ -27,7 +33,14 @@ export const session: ReadonlySignal<ConsoleSession | null> = known;
 /** Requests the session until the node answers. */
 export async function openSession(): Promise<ConsoleSession> {
   // The node ends a session when it expires, the process ends or the passcode changes. Then the page reloads.
-  whenLoggedOut(() => location.reload());
+  whenLoggedOut(() => {
+    sessionStorage.setItem(endedKey, 'true');
+    location.reload();
+  });
+  // Somebody has changed the user's permissions, or the virtual hosts. The pages follow.
+  whenForbidden(
+    (path) => void (path !== hostsPath && path !== 'api/v1/session' && Promise.all([refreshSession(), refreshHosts()])),
+  );
   for (;;) {
     try {
       const { value } = await ask<ConsoleSession>('GET', 'api/v1/session');
@@ -52,7 +65,7 @@ export function administers(): boolean {
 
 /** Asks for the user's virtual hosts. Returns false if it leaves the page for one that the user may use. */
 export async function refreshHosts(): Promise<boolean> {
-  const answer = await ask<readonly ListedHost[]>('GET', 'api/v1/hosts').catch(() => null);
+  const answer = await ask<readonly ListedHost[]>('GET', hostsPath).catch(() => null);
   if (answer === null) return true;
   knownHosts.value = answer.value;
   const [first] = answer.value;
@@ -68,7 +81,7 @@ export function administersHost(): boolean {
 
 /** Whether the pages about the whole broker are open to the user. With virtual hosts, they are for its administrators and watchers. */
 export function seesBroker(): boolean {
-  return known.value?.watches === true || !hasHosts();
+  return known.value?.watches === true || known.value?.hasHosts !== true;
 }
 
 export type DestinationAction = 'read' | 'write' | 'manage' | 'end';
@@ -79,9 +92,15 @@ export function useActions(destination: string): readonly DestinationAction[] {
   return useResource<readonly DestinationAction[]>(path, 10_000).value ?? [];
 }
 
+/** Whether the node has ended the session of this tab. */
+export function hasSessionEnded(): boolean {
+  return sessionStorage.getItem(endedKey) !== null;
+}
+
 /** @throws ApiError with the reason of a refusal */
 export async function logIn(login: string, passcode: string): Promise<void> {
   await ask('POST', 'api/v1/session', { login, passcode });
+  sessionStorage.removeItem(endedKey);
   location.reload();
 }
 

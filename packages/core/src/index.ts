@@ -59,6 +59,7 @@ export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.t
 export type { ScheduleRemoval } from './master/schedules/schedule-removal.ts';
 export type {
   BrowsedMessage,
+  QueueContents,
   ProposedAdminWork,
   MessageSearchResult,
   MessageSearch,

@@ -1,9 +1,10 @@
-import { isScheduleQueue } from '@lockstep/kernel';
+import { isNamedQueue, isScheduleQueue } from '@lockstep/kernel';
 
 import type { Mastership } from './master/mastership.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
-import { definesQueue } from './model/declarations.ts';
+import { splitComposite } from './model/destinations/composite.ts';
+import { definesQueue, isTopicSource } from './model/declarations.ts';
 import { isAuxiliaryKey } from './model/declaration-encoding.ts';
 import { readMessage } from './model/read-message.ts';
 import type { RecordPort } from './model/record-port.ts';
@@ -76,9 +77,9 @@ export class StatusReader {
    * Like `queues`, but one at a time, each as it is when it is read. The caller can pause between them if there are
    * very many.
    */
-  *eachQueue(): Generator<QueueStatus, void> {
+  *eachQueue(names: Iterable<string> = this.queueNames()): Generator<QueueStatus, void> {
     const read = this.#queueReader();
-    for (const name of this.queueNames()) yield read(name);
+    for (const name of names) yield read(name);
   }
 
   /** Begins a feed of the counters of the queues that change. The feed lasts as long as this node is the master. */
@@ -144,6 +145,26 @@ export class StatusReader {
   }
 
   /**
+   * Like `queueNames`, followed by the queues that have had messages, and of which only the account is left. Accounts
+   * are replicated and bounded (`idleAccountsMax`), so every node remembers the same queues, also after a restart.
+   */
+  *recentQueueNames(): Generator<string, void> {
+    const listed = new Set<string>();
+    for (const name of this.queueNames()) {
+      listed.add(name);
+      yield name;
+    }
+    // A copy, because the accounts can change their order between turns.
+    for (const name of Array.from(this.accountNames()))
+      if (isNamedQueue(name) && !isInternal(name) && !listed.has(name)) yield name;
+  }
+
+  /** Yields the topics and patterns that queues and durable subscriptions collect, once for each of these queues. */
+  *collectedTopics(): Generator<string, void> {
+    for (const one of this.#ports.state().declarations.all()) if (isTopicSource(one)) yield* splitComposite(one.topic);
+  }
+
+  /**
    * Returns a function that describes a queue by name. Use the function only for a short time, because it keeps the
    * counts of the messages in transfer from the moment of this call.
    */
@@ -183,12 +204,12 @@ export class StatusReader {
 
   /**
    * The live message with that id in any queue; null: there is none. It searches every queue, so call it only on an
-   * operator's request.
+   * operator's request. The copies of a message in several queues have one id: `inQueue` chooses among them.
    */
-  describeMessage(id: number): MessageDetails | null {
+  describeMessage(id: number, inQueue?: string): MessageDetails | null {
     const { queues, links } = this.#ports.state();
     for (const { name: destination, list } of queues.values()) {
-      if (!list.find(id)) continue;
+      if ((inQueue ?? destination) !== destination || !list.find(id)) continue;
       const { position, size, count, notBeforeMs } = list;
       const deadLetter = this.#describeDeadLetter(list.deadLetter);
       const { lostConnections } = list.found;
@@ -210,7 +231,7 @@ export class StatusReader {
       };
     }
     for (const { copy, link, broker } of links.boundCopies()) {
-      if (copy.position !== id) continue;
+      if (copy.position !== id || (inQueue ?? copy.destination) !== copy.destination) continue;
       const holder = { state: 'bound', consumer: null, sinceMs: null } as const;
       const lostConnections = lostConnectionsIn(copy.place?.counts ?? 0);
       const deadLetter = this.#describeDeadLetter(copy.place?.traits?.deadLetter ?? null);

@@ -5,6 +5,7 @@ export { explainMissingHost, ImportService } from './admin/import-service.ts';
 export { queuePages } from './admin/queue-pages.ts';
 export type { ScheduleView } from './admin/schedule-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
+export { exceedsLoss, lossOf } from './admin/settings-loss.ts';
 export { sortQueueBy } from './admin/queue-service.ts';
 export type { ListQuery, LocalListQuery, Page, RowDescription } from './admin/paging.ts';
 export type {
@@ -21,6 +22,7 @@ export type {
   QueueAdminView,
   SubscriptionView,
   TopicView,
+  ConfirmedLoss,
 } from './admin/types.ts';
 export { createRefusalCheck } from './alarms/limit-alarms.ts';
 export type { Alarm, AlarmCheck, AlarmCode, AlarmCondition } from './alarms/types.ts';

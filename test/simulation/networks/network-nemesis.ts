@@ -64,7 +64,7 @@ const linkFaults: Readonly<Record<string, NetworkFault>> = {
     const { name, from } = random.pick(scenario.links);
     const broker = brokers.find(({ id }) => id === from)!;
     const pause = (isPaused: boolean): void => {
-      for (const { node } of broker.cluster.nodes) node?.services.nodeLinks.pause(name, isPaused);
+      for (const { node } of broker.cluster.nodes) node?.services.nodeLinks.pauseInMemory(name, isPaused);
     };
     pause(true);
     return () => pause(false);

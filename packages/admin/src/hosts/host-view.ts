@@ -195,6 +195,7 @@ function queuesOfHost({ queueAdmin }: OperatorServices, host: string): ServicesV
       const view = await queueAdmin.queue(inHost(host, name));
       return view && plainQueue(view);
     },
+    contents: (name) => queueAdmin.contents(inHost(host, name)),
     async page(query) {
       const page = await queueAdmin.page({ ...query, queue: inHost(host, query.queue) });
       const messages = page?.messages.map((one) => ({ ...one, deadLetter: withPlainTexts(host, one.deadLetter) }));
@@ -270,10 +271,14 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
  * message of another host is reported as unknown.
  */
 function explainerOfHost(node: AdminNode, host: string, scope: HostScope): AdminNode['explain'] {
-  return async (text, isVisible) => {
+  return async (text, isVisible, inQueue) => {
     const subject = parseSubject(text);
     if (subject === null) return null;
-    const explanation = await node.explain(inHost(host, subject.name), visibleIn(host, isVisible));
+    const explanation = await node.explain(
+      inHost(host, subject.name),
+      visibleIn(host, isVisible),
+      inQueue && inHost(host, inQueue),
+    );
     if (explanation === null) return null;
     const { kind, trace, reasons, by, confirmed } = explanation;
     const isOwn = kind !== 'message' || (trace !== undefined && hostOf(trace.destination) === host);

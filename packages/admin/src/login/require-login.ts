@@ -37,6 +37,10 @@ const sessionSchema = {
       groups: z.array(z.string()).describe('Groups of the user'),
       administers: z.boolean().describe('Whether the user has all rights'),
       watches: z.boolean().describe('Whether the user may see the whole broker, with all virtual hosts'),
+      hasHosts: z
+        .literal(true)
+        .exactOptional()
+        .describe('Present if a user is logged in, and the broker has virtual hosts'),
     }),
   },
 };
@@ -158,6 +162,7 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
       groups: access.groups ?? [],
       administers: gate.explainMissingRight(access, 'administer', null) === null,
       watches: access.denies('see', null) === null,
+      ...(gate.security.virtualHosts.size > 0 && { hasHosts: true as const }),
     });
   });
 

@@ -32,6 +32,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'GET /api/v1/queues': 'look',
   'GET /api/v1/queues/:name': 'see',
   'GET /api/v1/queues/:name/history': 'see',
+  'GET /api/v1/queues/:name/contents': 'see',
   'GET /api/v1/policy': 'look',
   'GET /api/v1/topics': 'look',
   'GET /api/v1/topic-drops': 'look',

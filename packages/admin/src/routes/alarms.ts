@@ -9,7 +9,7 @@ import { accountSchema } from '../account-schema.ts';
 import { countSchema, timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
-import { inputOf } from '../inputs.ts';
+import { inputOf, queueName } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { seesAll, visibleAlarms, visibleLinks, sees, visibleExplanation, withVisibleSecrets } from '../visible.ts';
 
@@ -120,6 +120,7 @@ const explainSchema = {
   description: 'The answer is the master’s, if there is one.',
   querystring: inputOf({
     subject: matchingKey(subjectForms, (given) => parseSubject(given) !== null, 'Destination or message'),
+    queue: queueName.optional().describe('For a message that is in several queues: the queue of the copy'),
   }),
   answers: { 200: explanation },
 };
@@ -129,8 +130,11 @@ export function addExplainRoute(server: TypedServer, exchangesOf: (host: string)
   server.get('/api/v1/explain', { schema: explainSchema }, async (request, reply) => {
     const { query, access, node } = request;
     const requested = parseSubject(query.subject, exchangesOf(hostOfRequest(request))) ?? parseSubject(query.subject)!;
-    const isHidden = requested.kind !== 'message' && !sees(access, requested.name);
-    const explanation = isHidden ? null : await node.explain(requested.name, (queue) => sees(access, queue));
+    const named = requested.kind === 'message' ? query.queue : requested.name;
+    const isHidden = named !== undefined && !sees(access, named);
+    const explanation = isHidden
+      ? null
+      : await node.explain(requested.name, (queue) => sees(access, queue), query.queue);
     const visible = explanation === null ? null : visibleExplanation(access, explanation);
     if (visible === null)
       return reply.code(403).send({ reason: `${query.subject}: the user has no permission for it` });

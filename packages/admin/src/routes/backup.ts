@@ -7,6 +7,7 @@ import type { Backup } from '@lockstep/node';
 
 import { sendOutcome } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
+import { acceptedLossInput } from '../effect-schema.ts';
 import { countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { changed } from './settings.ts';
@@ -58,6 +59,7 @@ const importSchema = {
     settings: inputOf({
       document: objectInput,
       allowOpen: flagInput,
+      acceptedLoss: acceptedLossInput,
     })
       .optional()
       .describe('In the last block: replaces the settings of the broker just before the messages become visible'),
@@ -127,13 +129,14 @@ export function addBackupRoutes(server: TypedServer, ports: SettingsPorts | unde
     try {
       if (!block.last || ports === undefined)
         throw new SettingsRefusal('refused', 'settings: only the last block can have them');
-      const { document, allowOpen } = settings;
+      const { document, allowOpen, acceptedLoss } = settings;
       const request = {
         kind: 'document',
         edit: () => document,
         author: access.user,
         dryRun: false,
         allowOpen,
+        acceptedLoss,
       } as const;
       const change = await changeSettings(node, ports, request);
       const outcome = await imports.take(block);

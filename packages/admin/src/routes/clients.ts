@@ -83,6 +83,7 @@ const topicView: z.ZodType<TopicView> = z
   .object({
     name: z.string().meta({ example: topicNamed('prices') }),
     consumers: countSchema('Number of subscriptions'),
+    queues: countSchema('Queues and durable subscriptions that collect its messages; absent: none').exactOptional(),
     ...rates,
     ...waiting,
   })
@@ -111,7 +112,7 @@ const topicDrop: z.ZodType<TopicDropView> = z
 type ClientRow = ConnectionView | SubscriptionView | TopicView;
 
 const lists = {
-  topics: { summary: 'Topics that have subscribers', row: topicView },
+  topics: { summary: 'Topics that have subscribers, durable subscriptions or collecting queues', row: topicView },
   subscriptions: { summary: 'Subscriptions of clients', row: subscriptionView },
   connections: { summary: 'Connections of clients', row: connectionView },
 } as const;

@@ -113,7 +113,7 @@ export function addExchangeRoute(
     const { items: topics, missing } = await request.node.services.clients.all('topics');
     if (missing.length > 0) reply.header(missingMembersHeader, missing.join(','));
     const subscribed = topics
-      .filter(({ name }) => sees(request.access, name))
+      .filter(({ name, consumers }) => consumers > 0 && sees(request.access, name))
       .map(({ name, consumers, waitingMessages }) => ({
         topic: name,
         queue: null,

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { LinkView, RemoteBacklogView } from '@lockstep/node';
 
 import { countSchema, timestampSchema, done, sendOutcome, queueAdminDone } from '../answers.ts';
-import { inputOf } from '../inputs.ts';
+import { inputOf, numberFrom } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleLinks } from '../visible.ts';
 
@@ -47,6 +47,10 @@ function noMaster(subject: string): object {
 
 const listLinks = { summary: 'Links to other brokers', answers: { 200: z.array(linkView) } };
 const params = inputOf({ name: z.string().describe('Name of the link in the list') });
+const paused = z.object({
+  done: z.literal(true),
+  warning: z.string().exactOptional().describe('Present if a restart would end the pause'),
+});
 const summaries = {
   pause: 'Stop transfers over a link until it is resumed',
   resume: 'Resume transfers over a paused link',
@@ -62,19 +66,25 @@ const backlog: z.ZodType<RemoteBacklogView> = z
       .exactOptional()
       .describe('An unrelated cluster is connected in its place, and does not get these messages'),
     durableSubscriptions: countSchema('Topics and patterns whose messages are kept until the broker returns'),
-    messages: countSchema('Messages that wait for the broker'),
-    bytes: countSchema('Size of their headers and bodies'),
+    messages: countSchema('Messages of topics that wait for the broker'),
+    queueMessages: countSchema(
+      'Messages of queues that are in transfer to it, or whose only consumers were there; absent: none',
+    ).exactOptional(),
+    bytes: countSchema('Size of the headers and bodies of `messages`'),
     sinceMs: timestampSchema('Time at which the oldest of them was sent; null: there are none').nullable(),
   })
   .meta({ id: 'RemoteBacklog' });
 
 const listBacklogs = {
-  summary: 'Messages of topics that wait for linked brokers that cannot be reached',
+  summary: 'Messages that wait for linked brokers that cannot be reached',
   answers: { 200: z.array(backlog) },
 };
 
 const discard = {
-  summary: 'Delete the messages that wait for a permanently lost broker, and end its subscriptions',
+  summary: 'Delete the topic messages that wait for a permanently lost broker, and end its subscriptions',
+  querystring: inputOf({
+    messages: numberFrom(0, Number.MAX_SAFE_INTEGER, 'Refuse the request (409) if more messages wait').optional(),
+  }),
   params: inputOf({ broker: z.string().describe('Id of the broker in the list') }),
   answers: { 200: queueAdminDone },
 };
@@ -101,7 +111,7 @@ export function addLinkRoutes(server: TypedServer): void {
   });
 
   for (const type of ['pause', 'resume', 'release'] as const) {
-    const schema = { summary: summaries[type], params, answers: { 200: done } };
+    const schema = { summary: summaries[type], params, answers: { 200: type === 'pause' ? paused : done } };
     server.post(`/api/v1/links/:name/${type}`, { schema }, async ({ params, node }, reply) =>
       sendOutcome(reply, await node.services.links.execute({ type, link: params.name }), 409),
     );
@@ -115,8 +125,8 @@ export function addLinkRoutes(server: TypedServer): void {
   server.post('/api/v1/backlogs/:broker/hand-over', { schema: handOver }, async ({ params: { broker }, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.handOver(broker), 409),
   );
-  server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, node }, reply) =>
-    sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
+  server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, query, node }, reply) =>
+    sendOutcome(reply, await node.services.backlogs.discard(broker, query.messages), 409),
   );
   // `oversized` is a route of its own, and not a query parameter of the route above. A node of an earlier version would
   // ignore such a parameter, and delete the whole backlog.

@@ -148,7 +148,7 @@ const params = inputOf({ id: z.string().describe('Id of a node') });
 const list = { summary: 'The nodes of the broker', answers: { 200: membersSchema } };
 
 const add = {
-  summary: 'Add a node, or change its address',
+  summary: 'Add a node, or change the address of a stopped member',
   description: 'Returns when the change is committed; the new member catches up after that.',
   body: inputOf({
     id: idLeaf('Id of the node'),

@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { textKey, valueKey } from '@lockstep/config';
 import { explainSelectorError, findDenied, parseSelector, Selector } from '@lockstep/core';
 import { frameHeaders } from '@lockstep/node';
-import type { QueueAdminRequest } from '@lockstep/node';
+import type { ConfirmedLoss, QueueAdminRequest } from '@lockstep/node';
 
-import { queueAdminDone, sendOutcome, done } from '../answers.ts';
+import { countSchema, queueAdminDone, sendOutcome, done } from '../answers.ts';
 import { numberFrom, queueName, inputOf, textInput, topicName } from '../inputs.ts';
 import { remoteAddressOf } from '../login/require-login.ts';
 import { invalidRequest } from '../problems.ts';
@@ -50,7 +50,50 @@ const move = {
   answers,
 };
 
-const purge = { summary: 'Delete all messages except unacknowledged ones', params, answers };
+const contents = {
+  summary: 'What a purge or a deletion would destroy',
+  description: 'It changes nothing.',
+  params,
+  answers: {
+    200: z.object({
+      through: countSchema('The present position of the log'),
+      ready: countSchema('Messages that no consumer holds, which a purge deletes'),
+      freedBytes: countSchema('Their size, without the messages that other queues also have'),
+      held: countSchema('Unacknowledged messages, which only a deletion destroys'),
+    }),
+  },
+};
+
+/** The keys with which a request names the loss that its user has seen. */
+const confirmedKeys = {
+  through: numberFrom(
+    0,
+    Number.MAX_SAFE_INTEGER,
+    '`through` of the queue’s `contents`: destroy no later message',
+  ).optional(),
+  messages: numberFrom(
+    0,
+    Number.MAX_SAFE_INTEGER,
+    'With `through`: refuse the request (409) if it would destroy more messages',
+  ).optional(),
+};
+
+type ConfirmedQuery = { readonly [Key in keyof typeof confirmedKeys]?: number | undefined };
+
+const hasBothKeys = ({ through, messages }: ConfirmedQuery): boolean =>
+  (through === undefined) === (messages === undefined);
+const needsBothKeys = { error: 'through, messages: give both or neither' };
+
+function confirmedBy({ through, messages }: ConfirmedQuery): { readonly confirmed?: ConfirmedLoss } {
+  return through === undefined || messages === undefined ? {} : { confirmed: { through, messages } };
+}
+
+const purge = {
+  summary: 'Delete all messages except unacknowledged ones',
+  params,
+  querystring: inputOf(confirmedKeys).refine(hasBothKeys, needsBothKeys),
+  answers,
+};
 
 const messageParams = inputOf({ name: queueName, id: numberFrom(1, Number.MAX_SAFE_INTEGER, 'Id of the message') });
 const removeOne = { summary: 'Delete one message, unless a consumer holds it', params: messageParams, answers };
@@ -58,13 +101,15 @@ const retryOne = { summary: 'Return one dead letter to its original queue', para
 
 const remove = {
   summary: 'Delete a queue with all its messages',
+  description: 'With `through`, a queue that has later messages is not deleted (409).',
   params,
   querystring: inputOf({
     force: z
       .enum(['true', 'false'], { error: 'must be true or false' })
       .default('false')
       .describe('Delete the queue even if it has consumers'),
-  }),
+    ...confirmedKeys,
+  }).refine(hasBothKeys, needsBothKeys),
   answers,
 };
 
@@ -98,8 +143,16 @@ export function addQueueAdminRoutes(server: TypedServer): void {
     return sendOutcome(reply, await node.services.queueAdmin.carryOut(order, (queue) => sees(access, queue)));
   };
 
+  // The preview is a route of its own, because a node of an earlier version would ignore a parameter, and purge.
+  server.get('/api/v1/queues/:name/contents', { schema: contents }, async ({ params: { name }, node }, reply) => {
+    const found = await node.services.queueAdmin.contents(name);
+    if (found === null) return reply.code(503).send({ reason: 'no master answers: try again later' });
+    const { through, ready, freedBytes, held } = found;
+    return reply.send({ through, ready, freedBytes, held });
+  });
+
   server.delete('/api/v1/queues/:name/messages', { schema: purge }, (request, reply) =>
-    runOperation(request, reply, { type: 'purge', queue: request.params.name }),
+    runOperation(request, reply, { type: 'purge', queue: request.params.name, ...confirmedBy(request.query) }),
   );
 
   server.delete('/api/v1/queues/:name/messages/:id', { schema: removeOne }, (request, reply) =>
@@ -115,6 +168,7 @@ export function addQueueAdminRoutes(server: TypedServer): void {
       type: 'delete',
       queue: request.params.name,
       forced: request.query.force === 'true',
+      ...confirmedBy(request.query),
     }),
   );
 

@@ -28,7 +28,7 @@ import type {
 } from '@lockstep/config';
 import { hashUnlessSame } from '@lockstep/security';
 
-import { effectSchema } from '../effect-schema.ts';
+import { acceptedLossInput, effectSchema, lossSchema } from '../effect-schema.ts';
 import { sendOutcome, countSchema, timestampSchema } from '../answers.ts';
 import { countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
@@ -67,6 +67,7 @@ const result = z.object({
     }),
   ),
   effect: effectSchema,
+  loss: lossSchema.describe('The value for `acceptedLoss` that limits the change to this effect'),
   warnings: texts('Entries that never apply, and other probable mistakes'),
   needsAllowOpen: z.boolean().describe('Whether the change is refused without `allowOpen`'),
   overrides: z
@@ -80,6 +81,7 @@ const changeOptions = {
   baseRevision: countInput
     .optional()
     .describe('Refuse the change (409, with `differences`) unless this is the latest revision'),
+  acceptedLoss: acceptedLossInput,
   dryRun: flagInput.describe('Check the change, and return its differences and effect, but do not make it'),
   force: flagInput.describe('Allow a change that removes a virtual host with its messages'),
   allowOpen: flagInput.describe('Allow a change that removes the last user, all permissions or all settings'),
@@ -124,7 +126,9 @@ const edit = {
       })
       .describe('`hosts`: the aliases of the default host'),
     name: textInput.describe('`name` or `match` of the entry'),
-    host: textInput.optional().describe('`host` of a permission, policy or exchange'),
+    host: textInput
+      .optional()
+      .describe('The present `host` of a permission, policy or exchange; `/`: the default host'),
     action: z
       .enum(['add', 'change', 'set', 'remove'], { error: 'must be add, change, set or remove' })
       .describe('`add` needs a new entry, `change` and `remove` an existing one; `set` takes either'),

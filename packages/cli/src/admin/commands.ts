@@ -8,7 +8,7 @@ import type { RecoverFlags } from '../recover.ts';
 import type { CollectFlags } from './collect.ts';
 import type { ClockFlags } from './lists.ts';
 import type { ChangeFlags } from './members.ts';
-import type { DeleteFlags, MoveFlags } from './queues.ts';
+import type { DeleteFlags, MoveFlags, PurgeFlags } from './queues.ts';
 import type { StatusFlags } from './status.ts';
 import type { TakeoverFlags } from './takeover.ts';
 
@@ -19,7 +19,7 @@ function addClientCommands(program: Command): void {
   addWatchCommand(program, 'alarms', 'show the problems that the nodes report, with their remedies').action(
     async (flags: StatusFlags) => (await import('./lists.ts')).showAlarms(flags),
   );
-  addWatchCommand(program, 'topics', 'show the topics that have subscribers')
+  addWatchCommand(program, 'topics', 'show the topics that have subscribers or collecting queues')
     .option('--missed', 'show instead the messages that subscribers have missed, by topic and reason')
     .action(async (flags: StatusFlags) => (await import('./lists.ts')).topics(flags));
   addWatchCommand(program, 'consumers', 'show the subscriptions on all nodes').action(async (flags: StatusFlags) =>
@@ -91,7 +91,8 @@ export function addQueueCommands(program: Command): void {
   addLinkCommands(program);
   addJsonCommand(program, 'purge', 'delete the messages of a queue, except unacknowledged ones')
     .argument('<queue>', QUEUE)
-    .action(async (queue: string, flags: AdminFlags) => (await import('./queues.ts')).purgeQueue(queue, flags));
+    .option('--dry-run', 'only say how many messages a purge would delete, and how much space that would free')
+    .action(async (queue: string, flags: PurgeFlags) => (await import('./queues.ts')).purgeQueue(queue, flags));
   addJsonCommand(program, 'move', 'move messages to another queue, except unacknowledged ones')
     .argument('<queue>', QUEUE)
     .argument('<to>', 'the target queue')
@@ -171,7 +172,7 @@ export function addMemberCommands(program: Command): void {
     'add',
     '<id=host:port>',
     'id of the node, and the address where the others reach it',
-    'add a node, or change the address of a member',
+    'add a node, or change the address of a stopped member',
   )
     .option('--witness', 'add it as a witness, which votes but stores no messages')
     .option('--standby', 'add it as a standby member, which receives the log but never votes and serves no clients')

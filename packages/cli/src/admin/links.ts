@@ -1,7 +1,7 @@
 import { hasPrefix } from '@lockstep/kernel';
 import { describeReplaced, formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
 import type { DiscardOutcome, HandOverOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
-import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
+import { CommandError, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminUrl, AdminFlags } from '../admin-client.ts';
@@ -20,7 +20,7 @@ export function showLinks(
   nowMs: number,
   backlogs: readonly RemoteBacklogView[] = [],
 ): string {
-  const away = backlogs.map((backlog) => backlogLine(backlog, nowMs));
+  const away = backlogs.flatMap((backlog) => [...topicLines(backlog, nowMs), ...queueLines(backlog)]);
   if (links.length === 0)
     return ['this broker has no links to other brokers (`lockstep help networks` describes them)', ...away].join('\n');
   const rows = links.map((link) => {
@@ -35,6 +35,16 @@ export function showLinks(
   const table = textTable(['link', 'state', 'broker', 'direction', 'in flight', 'sent', 'received', ''], rows);
   const obstacles = links.flatMap((link) => link.obstacles ?? []).map(({ reason, remedy }) => `${reason}: ${remedy}`);
   return [table, ...links.flatMap((link) => drainLines(link, nowMs)), ...obstacles, ...away].join('\n');
+}
+
+function queueLines({ broker, queueMessages }: RemoteBacklogView): readonly string[] {
+  if (queueMessages === undefined) return [];
+  const waiting = `${formatQuantity(queueMessages, 'message')} of queues ${queueMessages === 1 ? 'waits' : 'wait'} for its consumers`;
+  return [`broker ${broker} can't be reached: ${waiting}`];
+}
+
+function topicLines(backlog: RemoteBacklogView, nowMs: number): readonly string[] {
+  return backlog.messages + backlog.durableSubscriptions === 0 ? [] : [backlogLine(backlog, nowMs)];
 }
 
 function backlogLine(backlog: RemoteBacklogView, nowMs: number): string {
@@ -113,6 +123,7 @@ export async function controlLink(type: keyof typeof confirmations, link: string
   const path = `/api/v1/links/${encodeURIComponent(link)}/${type}`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as LinkOutcome;
   printText(flags.json === true ? jsonText(outcome) : confirmations[type](link));
+  if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }
 
 /** Returns whether the argument of `pause` or `resume` names a link. Otherwise it names a queue. */

@@ -71,7 +71,7 @@ function missedMessages(flags: StatusFlags): Promise<void> {
 
 export function topics(flags: TopicsFlags): Promise<void> {
   if (flags.missed === true) return missedMessages(flags);
-  const head = ['topic', 'subscribers', 'waiting', 'size', 'dropped', 'in/s', 'out/s'];
+  const head = ['topic', 'subscribers', 'waiting', 'size', 'dropped', 'in/s', 'out/s', 'queues'];
   return listClients<TopicView>(flags, 'topics', head, 'no topic has subscribers', (topic) => [
     topic.name,
     String(topic.consumers),
@@ -80,6 +80,7 @@ export function topics(flags: TopicsFlags): Promise<void> {
     String(topic.droppedMessages),
     String(topic.inPerSecond ?? '–'),
     String(topic.outPerSecond ?? '–'),
+    String(topic.queues ?? 0),
   ]);
 }
 

@@ -1,6 +1,6 @@
 import type { PolicyInForce } from '@lockstep/config';
 import { destroyingReasons, explainSelectorError, leaveReasons, parseSelector, Selector } from '@lockstep/core';
-import type { QueueAccount, QueueStatus } from '@lockstep/core';
+import type { QueueAccount, QueueContents, QueueStatus } from '@lockstep/core';
 import { formatByteCount, formatDuration, leaveTexts, parseDestination } from '@lockstep/node';
 import type { NodeStatus, Page, QueueAdminResult, QueueAdminView } from '@lockstep/node';
 import {
@@ -22,6 +22,10 @@ import type { StatusFlags } from './status.ts';
 export interface MoveFlags extends AdminFlags {
   readonly selector?: string;
   readonly count?: string;
+}
+
+export interface PurgeFlags extends AdminFlags {
+  readonly dryRun?: boolean;
 }
 
 export interface DeleteFlags extends AdminFlags {
@@ -142,15 +146,34 @@ function pathOf(queue: string, rest = ''): string {
 async function runOperation(
   flags: AdminFlags,
   { method, path, body }: { readonly method: 'POST' | 'DELETE'; readonly path: string; readonly body?: object },
-  resultText: (messages: number) => string,
+  resultText: (messages: number, remains: boolean) => string,
 ): Promise<void> {
   const outcome = (await askAdmin(adminUrlOf(flags), method, path, body, operationMs)) as QueueAdminResult;
-  printText(flags.json === true ? jsonText(outcome) : resultText(outcome.messages));
+  printText(
+    flags.json === true ? jsonText(outcome) : resultText(outcome.messages, outcome.done && outcome.remains === true),
+  );
   if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }
 
-export async function purgeQueue(given: string, flags: AdminFlags): Promise<void> {
+async function previewPurge(queue: string, flags: AdminFlags): Promise<void> {
+  const contents = (await askAdmin(
+    adminUrlOf(flags),
+    'GET',
+    pathOf(queue, '/contents'),
+    undefined,
+    operationMs,
+  )) as Omit<QueueContents, 'newer'>;
+  if (flags.json === true) return printText(jsonText(contents));
+  const { ready, freedBytes, held } = contents;
+  const kept = held === 0 ? '' : `, and leave ${formatCount(held, 'unacknowledged message')}`;
+  printText(
+    `a purge would delete ${formatCount(ready, 'message')} of ${queue}${kept}; that frees ${formatByteCount(freedBytes)}`,
+  );
+}
+
+export async function purgeQueue(given: string, flags: PurgeFlags): Promise<void> {
   const queue = parseQueue(given);
+  if (flags.dryRun === true) return previewPurge(queue, flags);
   await runOperation(
     flags,
     { method: 'DELETE', path: pathOf(queue, '/messages') },
@@ -197,9 +220,9 @@ export async function pauseQueue(given: string, on: boolean, flags: AdminFlags):
 export async function deleteQueue(given: string, flags: DeleteFlags): Promise<void> {
   const queue = parseQueue(given);
   const path = pathOf(queue, flags.force === true ? '?force=true' : '');
-  await runOperation(
-    flags,
-    { method: 'DELETE', path },
-    (messages) => `${queue} deleted, with ${formatCount(messages, 'message')}`,
+  await runOperation(flags, { method: 'DELETE', path }, (messages, remains) =>
+    remains
+      ? `${formatCount(messages, 'message')} of ${queue} deleted`
+      : `${queue} deleted, with ${formatCount(messages, 'message')}`,
   );
 }

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/config';
 import type { AdoptionResult, ChangeResult, SettingsEffect, SettingsHistoryItem, SettingsView } from '@lockstep/config';
 import { escapeControls } from '@lockstep/kernel';
-import { formatList, formatTimestamp } from '@lockstep/node';
+import { exceedsLoss, formatList, formatTimestamp } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 import { Document, isSeq, visit } from 'yaml';
 
@@ -125,7 +125,7 @@ export async function requestChange(
 
 /**
  * Shows the change and asks, unless the flags say otherwise. The broker refuses the change if somebody else has changed
- * the settings between the preview and the answer.
+ * the settings between the preview and the answer, or if it would then remove more messages.
  */
 export async function confirmChange(path: string, body: object, flags: SettingsFlags): Promise<ChangeResult> {
   if (flags.yes === true || flags.dryRun === true) return printChange(await requestChange(path, body, flags), flags);
@@ -139,17 +139,26 @@ export async function confirmLosses(path: string, body: object, flags: SettingsF
   if (!mayAsk(flags)) return printChange(await requestChange(path, body, flags), flags);
   let plan = await requestChange(path, body, flags, { dryRun: true });
   while (!needsConfirmation(plan, flags)) {
-    const { revision } = plan;
+    const { revision, loss } = plan;
     try {
-      return printChange(await requestChange(path, body, flags, { baseRevision: revision }), flags);
+      return printChange(await requestChange(path, body, flags, { baseRevision: revision, acceptedLoss: loss }), flags);
     } catch (error) {
-      if (!(error instanceof CommandError && error.cause === conflictStatus)) throw error;
-      // After somebody else's change, the same command can take something away.
+      if (!isConflict(error)) throw error;
+      // After somebody else's change, or with new messages, the same command can take something away.
       plan = await requestChange(path, body, flags, { dryRun: true });
-      if (plan.revision === revision) throw error;
+      if (plan.revision === revision && !hasGrown(plan, loss)) throw error;
     }
   }
   return applyIfConfirmed(path, body, flags, plan);
+}
+
+function isConflict(error: unknown): boolean {
+  return error instanceof CommandError && error.cause === conflictStatus;
+}
+
+/** A node of an earlier version sends no `loss`. */
+function hasGrown({ loss }: ChangeResult, earlier: ChangeResult['loss'] | undefined): boolean {
+  return earlier !== undefined && exceedsLoss(loss, earlier);
 }
 
 /** Whether a person is there to answer questions, and has not turned them off. */
@@ -166,12 +175,23 @@ export function needsConfirmation({ effect }: ChangeResult, flags: SettingsFlags
   return effect.destroyed > 0 || (takesAway && process.stderr.isTTY);
 }
 
-/** Shows the preview, and asks. @throws CommandError unless the answer is yes */
-export async function confirmPlan(plan: ChangeResult, flags: SettingsFlags): Promise<void> {
+/**
+ * Shows the preview, and asks. Returns the loss that the user has accepted; undefined: any. `isRepeated`: the loss has
+ * grown since the last question, so the user may accept further growth.
+ * @throws CommandError unless the answer is yes
+ */
+export async function confirmPlan(
+  plan: ChangeResult,
+  flags: SettingsFlags,
+  isRepeated = false,
+): Promise<ChangeResult['loss'] | undefined> {
   const isOutputHidden = process.stdin.isTTY && !process.stdout.isTTY;
   printPlan(plan, flags.json === true || isOutputHidden ? printError : printText);
-  if (!/^y(?:es)?$/i.test((await askOnTerminal('apply these changes? [y/N] '))?.trim() ?? ''))
-    throw new CommandError(exitCodes.failed, 'nothing was changed: answer y, or add --yes');
+  const choices = isRepeated ? '[y/N, or a: also destroy what arrives meanwhile]' : '[y/N]';
+  const answer = (await askOnTerminal(`apply these changes? ${choices} `))?.trim() ?? '';
+  if (isRepeated && /^a$/i.test(answer)) return undefined;
+  if (/^y(?:es)?$/i.test(answer)) return plan.loss;
+  throw new CommandError(exitCodes.failed, 'nothing was changed: answer y, or add --yes');
 }
 
 async function applyIfConfirmed(
@@ -179,9 +199,20 @@ async function applyIfConfirmed(
   body: object,
   flags: SettingsFlags,
   plan: ChangeResult,
+  isRepeated = false,
 ): Promise<ChangeResult> {
-  await confirmPlan(plan, flags);
-  const result = await requestChange(path, body, flags, { baseRevision: plan.revision });
+  const acceptedLoss = await confirmPlan(plan, flags, isRepeated);
+  const baseRevision = plan.revision;
+  let result: ChangeResult;
+  try {
+    result = await requestChange(path, body, flags, { baseRevision, acceptedLoss });
+  } catch (error) {
+    if (!isConflict(error)) throw error;
+    const fresh = await requestChange(path, body, flags, { baseRevision, dryRun: true });
+    if (!hasGrown(fresh, acceptedLoss)) throw error;
+    printError('nothing was changed, because the change now removes more messages');
+    return applyIfConfirmed(path, body, flags, fresh, true);
+  }
   // Some warnings arise only when the change is made.
   for (const warning of result.warnings) if (!plan.warnings.includes(warning)) printError(`warning: ${warning}`);
   printText(flags.json === true ? jsonText(result) : describeOutcome(result));

@@ -112,6 +112,13 @@ export interface FileOverride extends FileEntries {
   readonly node: string;
 }
 
+/** See `SettingsLoss`. */
+export interface ChangeLoss {
+  readonly destroyed: number;
+  readonly deadLettered: number;
+  readonly queues?: readonly string[] | undefined;
+}
+
 export interface ChangeResult {
   readonly done: true;
   /** The latest revision: the new one, or the basis of a dry run and of a request that changes nothing. */
@@ -120,6 +127,8 @@ export interface ChangeResult {
   readonly changed: boolean;
   readonly differences: readonly Difference[];
   readonly effect: SettingsEffect;
+  /** The value for `acceptedLoss` that limits the change to this effect. */
+  readonly loss: ChangeLoss;
   readonly warnings: readonly string[];
   /** Whether the change needs `allowOpen`. The first warnings say why. */
   readonly needsAllowOpen: boolean;

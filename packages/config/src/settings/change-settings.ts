@@ -1,7 +1,7 @@
 import type { SettingsRevision } from '@lockstep/core';
-import { everyHost } from '@lockstep/kernel';
+import { everyHost, runInTurns } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
-import { formatList } from '@lockstep/node';
+import { exceedsLoss, formatList } from '@lockstep/node';
 import type { RunningNode, SettingsCheck } from '@lockstep/node';
 import { findReleasedLinkUsers, hasLogins, HostPermissions, isRuleOfBroker } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
@@ -12,7 +12,7 @@ import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { findAccessWarnings } from './access-warnings.ts';
 import { findDifferences, summarizeDifferences } from './differences.ts';
-import type { ChangeResult, Difference, FileOverride } from './answers.ts';
+import type { ChangeLoss, ChangeResult, Difference, FileOverride } from './answers.ts';
 import { editEntry, SettingsRefusal } from './edit-document.ts';
 import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
@@ -21,6 +21,7 @@ import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
 import { checkHostChanges, findHostChanges, finishRemovals } from './host-changes.ts';
 import type { HostChanges } from './host-changes.ts';
+import { describeReturningPasswords, findReturningPasswords } from './returning-passwords.ts';
 
 export interface SettingsPorts {
   readonly clock: Clock;
@@ -40,6 +41,8 @@ export interface ChangeRequest {
   readonly allowOpen: boolean;
   /** Whether the change may remove a virtual host that has messages. */
   readonly force?: boolean;
+  /** The most that the change may remove of the stored messages; absent: any amount. */
+  readonly acceptedLoss?: ChangeLoss | undefined;
   /**
    * An `adoption` copies entries from a node's file into the broker's settings. So, unlike the other kinds, it is not
    * refused if the members' files still set the changed keys.
@@ -75,6 +78,8 @@ export async function changeSettings(
       request,
       documentOf(latest),
     ).catch(refuseInvalid);
+    const { acceptedLoss } = request;
+    if (acceptedLoss !== undefined && exceedsLoss(plan.loss, acceptedLoss)) throw describeGreaterLoss(plan);
     if (request.dryRun || plan.differences.length === 0)
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
@@ -88,6 +93,7 @@ export async function changeSettings(
       changes: summarizeDifferences(plan.differences),
       document,
       ...(areRecorded && { addedHosts, removedHosts, keepsMessages }),
+      ...(acceptedLoss !== undefined && { acceptedLoss }),
     });
     if (outcome.done) {
       const warnings = [
@@ -102,6 +108,11 @@ export async function changeSettings(
 
 function refuseInvalid(error: unknown): never {
   throw error instanceof ConfigError ? new SettingsRefusal('refused', error.message) : error;
+}
+
+function describeGreaterLoss({ effect, loss }: Pick<ChangeResult, 'effect' | 'loss'>): SettingsRefusal {
+  const reason = `nothing was changed, because the change now removes other messages than its preview said: ${effect.text}`;
+  return new SettingsRefusal('outdated', reason, { loss });
 }
 
 async function describeConflict(node: SettingsNode, base: number, latest: SettingsRevision): Promise<SettingsRefusal> {
@@ -134,7 +145,12 @@ async function planChange(
   const { document, notes } = withoutReleasedLinks(local, old, edited);
   warnings.push(...notes);
   const text = JSON.stringify(document);
-  const differences = findDifferences(old, document);
+  const returning = await runInTurns(
+    ports.clock,
+    findReturningPasswords(node.services.settings.localRevisions, old, document),
+  );
+  const differences = findDifferences(old, document, returning);
+  warnings.push(...describeReturningPasswords(returning));
   const [before, after] = [local.withDocument(old), local.withDocument(document)];
   const review =
     differences.length === 0 ? unreviewed : await reviewChange(node, request, { old, document, differences });
@@ -145,7 +161,7 @@ async function planChange(
   warnings.push(
     ...(await checkHostChanges(node.services.hostRemovals, hosts, request.force === true || request.dryRun)),
   );
-  const { effect, missing, flows } = await findEffect(node, ports.clock, document, [before, after]);
+  const { effect, loss, missing, flows } = await findEffect(node, ports.clock, document, [before, after]);
   warnings.push(...findAccessWarnings(before.security, after.security), ...flows);
   const links = differences.length === 0 ? [] : ((await node.services.links.list()) ?? []);
   warnings.push(...findLinkWarnings(before, after, links));
@@ -156,6 +172,7 @@ async function planChange(
     ...hosts,
     differences,
     effect,
+    loss,
     warnings: [...review.openings, ...warnings, ...review.warnings],
     needsAllowOpen: review.openings.length > 0,
     overrides: review.overrides,

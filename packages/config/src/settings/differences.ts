@@ -30,15 +30,19 @@ export function entriesOf(document: SettingsDocument, section: EntrySection): re
 
 /**
  * Lists the differences between two valid documents. A different order of users, links or virtual hosts does not count
- * as a difference.
+ * as a difference. `returning`: the users who get an earlier password back.
  */
-export function findDifferences(before: SettingsDocument, after: SettingsDocument): readonly Difference[] {
+export function findDifferences(
+  before: SettingsDocument,
+  after: SettingsDocument,
+  returning: ReadonlySet<string> = new Set(),
+): readonly Difference[] {
   return documentKeys.flatMap((section): readonly Difference[] => {
     const [old, fresh] = [before[section], after[section]];
     if (isDeepStrictEqual(old, fresh)) return [];
     const change = old === undefined ? 'added' : fresh === undefined ? 'removed' : 'changed';
     if (!Object.hasOwn(entryKeys, section)) return [{ change, section, name: null, details: describe(old, fresh) }];
-    const ofEntries = compareEntries(section as EntrySection, before, after);
+    const ofEntries = compareEntries(section as EntrySection, before, after, returning);
     // An empty list is not the same as none: `permissions: []` permits nothing.
     return ofEntries.length === 0 && change !== 'changed'
       ? [{ change, section, name: null, details: '[]' }]
@@ -46,7 +50,12 @@ export function findDifferences(before: SettingsDocument, after: SettingsDocumen
   });
 }
 
-function compareEntries(section: EntrySection, before: SettingsDocument, after: SettingsDocument): Difference[] {
+function compareEntries(
+  section: EntrySection,
+  before: SettingsDocument,
+  after: SettingsDocument,
+  returning: ReadonlySet<string>,
+): Difference[] {
   const [old, fresh] = [indexEntries(before, section), indexEntries(after, section)];
   const differences: Difference[] = [];
   for (const [id, { name }] of old)
@@ -55,7 +64,8 @@ function compareEntries(section: EntrySection, before: SettingsDocument, after: 
     const earlier = old.get(id)?.values;
     if (isDeepStrictEqual(earlier, values)) continue;
     const change = earlier === undefined ? 'added' : 'changed';
-    differences.push({ change, section, name, details: describe(earlier, values) });
+    const password = section === 'users' && returning.has(name) ? 'earlier password' : 'new password';
+    differences.push({ change, section, name, details: describe(earlier, values, password) });
   }
   const oldOrder = [...old.keys()].filter((id) => fresh.has(id));
   const freshOrder = [...fresh.keys()].filter((id) => old.has(id));
@@ -84,13 +94,14 @@ function indexEntries(
   return index;
 }
 
-function describe(old: unknown, fresh: unknown): string {
+/** `password` is the text that stands for a changed hash. */
+function describe(old: unknown, fresh: unknown, password: string = 'new password'): string {
   if (fresh === undefined) return old === undefined || isObject(old) ? '' : `${formatValue(old)} → none`;
   if (!isObject(fresh)) return old === undefined ? formatValue(fresh) : `${formatValue(old)} → ${formatValue(fresh)}`;
   const earlier = isObject(old) ? old : {};
   const keys = Object.keys({ ...earlier, ...fresh }).filter((key) => !isDeepStrictEqual(earlier[key], fresh[key]));
   const describeKey = (key: string): string => {
-    if (key === 'password' && !isObject(fresh[key])) return fresh[key] === undefined ? 'no password' : 'new password';
+    if (key === 'password' && !isObject(fresh[key])) return fresh[key] === undefined ? 'no password' : password;
     if (fresh[key] === undefined) return `${key} ${formatValue(earlier[key])} → none`;
     return `${key} ${earlier[key] === undefined ? '' : `${formatValue(earlier[key])} → `}${formatValue(fresh[key])}`;
   };

@@ -71,20 +71,41 @@ function editNamedEntry(document: SettingsDocument, edit: EntryEdit): SettingsDo
   const key = entryKeys[section];
   const entries = [...entriesOf(document, section)];
   const host = isHosted(section) ? (edit.host ?? hostIn(values)) : undefined;
-  const index = entries.findIndex(
-    (entry) => String(entry[key]) === name && (!isHosted(section) || hostIn(entry) === host),
-  );
-  const subject = `${nouns[section]} ${quoteValue(name)}${host === undefined ? '' : ` with host ${quoteValue(host)}`}`;
+  const indexIn = (wanted: string = defaultHost): number =>
+    entries.findIndex(
+      (entry) => String(entry[key]) === name && (!isHosted(section) || (hostIn(entry) ?? defaultHost) === wanted),
+    );
+  const describeIn = (wanted: string | undefined): string =>
+    `${nouns[section]} ${quoteValue(name)}${wanted === undefined ? '' : ` with host ${quoteValue(wanted)}`}`;
+  const index = indexIn(host);
+  const subject = describeIn(host);
   if (index === -1 && (action === 'change' || action === 'remove'))
     throw new SettingsRefusal('not-found', `the settings of the broker have no ${subject}`);
   if (index !== -1 && action === 'add')
     throw new SettingsRefusal('busy', `the settings of the broker already have the ${subject}`);
   const [old] = index === -1 ? [] : entries.splice(index, 1);
+  // An entry that moves to another host would hide that host's entry, or never apply.
+  const target = Object.hasOwn(values, 'host') ? hostIn(values) : host;
+  if (
+    action !== 'remove' &&
+    (target ?? defaultHost) !== (host ?? defaultHost) &&
+    isHosted(section) &&
+    indexIn(target) !== -1
+  )
+    throw new SettingsRefusal(
+      'busy',
+      `the settings of the broker already have the ${describeIn(target)}: change that entry, or remove it first`,
+    );
   if (action !== 'remove') {
     // Null removes a key. An unknown key is kept even with null, so that the validation reports the misspelling.
     const isSet = ([one, value]: [string, unknown]): boolean => value !== null || !knownKeys[section]!.includes(one);
     const entry = Object.fromEntries(
-      Object.entries({ ...(host !== undefined && { host }), [key]: name, ...old, ...values }).filter(isSet),
+      Object.entries({
+        ...(old === undefined && host !== undefined && { host }),
+        [key]: name,
+        ...old,
+        ...values,
+      }).filter(isSet),
     );
     if (index === -1 && position === undefined)
       return withEntries(document, section, insertEntry(section, entries, entry, name));

@@ -9,14 +9,14 @@ import {
   unqualifiedQueueOf,
 } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
-import { DestinationPolicies, queuePages } from '@lockstep/node';
+import { DestinationPolicies, lossOf, queuePages } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
 import { findWithOtherRules, HostPermissions } from '@lockstep/security';
 
 import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { findStrandedSubscriptions } from './access-warnings.ts';
-import type { AccessChange, SettingsEffect } from './answers.ts';
+import type { AccessChange, ChangeLoss, SettingsEffect } from './answers.ts';
 import { entriesOf } from './differences.ts';
 import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
 import { findPermissionSideEffects } from './permission-side-effects.ts';
@@ -52,6 +52,7 @@ export async function findEffect(
   [before, after]: readonly [Compared, Compared],
 ): Promise<{
   readonly effect: SettingsEffect;
+  readonly loss: ChangeLoss;
   readonly missing: readonly string[];
   readonly flows: readonly string[];
 }> {
@@ -102,7 +103,7 @@ export async function findEffect(
   const stranded = mayRestrict
     ? await runInTurns(clock, findStrandedSubscriptions(names, ownerOf, [before.security, after.security]))
     : [];
-  return { effect, missing, flows: [...flows, ...stranded] };
+  return { effect, loss: lossOf(found.losses), missing, flows: [...flows, ...stranded] };
 }
 
 /** The hosts that exist before and after a change. */

@@ -28,10 +28,16 @@ const sessionPath = 'api/v1/session';
 export type Method = 'GET' | 'POST' | 'DELETE';
 
 let loggedOut: () => void = () => {};
+let forbidden: (path: string) => void = () => {};
 
 /** Sets the function to call when the node requires a login again. */
 export function whenLoggedOut(listener: () => void): void {
   loggedOut = listener;
+}
+
+/** Sets the function to call when the node says that the user lacks a permission. */
+export function whenForbidden(listener: (path: string) => void): void {
+  forbidden = listener;
 }
 
 /** Longer than the master can need for a large queue. */
@@ -44,9 +50,10 @@ export async function ask<T>(
   body?: object,
   withinMs: number = answerMsMax,
 ): Promise<ApiAnswer<T>> {
-  const { response, text } = await send(method, path, body, withinMs);
+  const { response, text } = await send(method, withHost(path), JSON.stringify(body), withinMs);
   const value = parseJsonOrNull(text);
   if (response.status === 401 && path !== sessionPath) loggedOut();
+  if (response.status === 403) forbidden(path);
   // A proxy answers in the place of a node that it can't reach.
   if (response.status >= 502 && reasonOf(value) === null) throw new ApiError(silent, 0);
   if (!response.ok)
@@ -55,16 +62,19 @@ export async function ask<T>(
   return { value: value as T, missing };
 }
 
-/** @throws ApiError if the node does not answer, or the connection ends before the answer does */
-async function send(
+/**
+ * Sends a request as it is given, and returns the answer, whatever its status.
+ * @throws ApiError if the node does not answer, or the connection ends before the answer does
+ */
+export async function send(
   method: Method,
   path: string,
-  body: object | undefined,
-  withinMs: number,
+  body: string | undefined,
+  withinMs: number = answerMsMax,
 ): Promise<{ readonly response: Response; readonly text: string }> {
-  const json = method === 'POST' ? { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) } : {};
+  const json = method === 'POST' ? { headers: { 'content-type': 'application/json' }, body: body ?? null } : {};
   try {
-    const response = await fetch(withHost(path), { method, signal: AbortSignal.timeout(withinMs), ...json });
+    const response = await fetch(path, { method, signal: AbortSignal.timeout(withinMs), ...json });
     return { response, text: await response.text() };
   } catch {
     throw new ApiError(silent, 0);

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 
 import { Field, fieldText } from '../parts/field.tsx';
 import { Sentence } from '../parts/sentence.tsx';
-import { logIn, session } from '../console-session.ts';
+import { hasSessionEnded, logIn, session } from '../console-session.ts';
 
 /** The login page. If the broker has users, it comes before all other pages. */
 export function Login(): JSX.Element {
@@ -24,6 +24,9 @@ export function Login(): JSX.Element {
   return (
     <main class="login">
       <h1>Lockstep</h1>
+      {hasSessionEnded() && (
+        <p class="warn">Your session has ended. Log in, and repeat an action that was not confirmed.</p>
+      )}
       <form onSubmit={(event) => void submit(event)}>
         <Field label="User">
           <input name="login" required={!takesTokens} autocomplete="username" />

@@ -1,4 +1,4 @@
-import type { NodeRole } from '@lockstep/admin/types';
+import type { MembersAnswer, NodeRole } from '@lockstep/admin/types';
 
 import { ask } from '../api/ask.ts';
 import { openDialog } from '../parts/dialog.tsx';
@@ -38,7 +38,7 @@ export function confirmRemoveNode(id: string, role: NodeRole): void {
     isDangerous: true,
     carryOut: async () => {
       await ask('DELETE', `api/v1/members/${encodeURIComponent(id)}`);
-      return `Node ${id} was removed.`;
+      return `Node ${id} is leaving. Stop it when the list no longer shows it.`;
     },
   });
 }
@@ -46,7 +46,7 @@ export function confirmRemoveNode(id: string, role: NodeRole): void {
 export function openAddNode(): void {
   openDialog({
     title: 'Add a node',
-    text: 'The node first copies all data, and votes when it has caught up. Start it with this broker’s members in its configuration.',
+    text: 'The node first copies all data, and votes when it has caught up. Start it with this broker’s members in its configuration. With the id of a stopped member, this changes that member’s address.',
     action: 'Add',
     fields: (
       <>
@@ -68,8 +68,12 @@ export function openAddNode(): void {
       const id = fieldText(fields, 'id');
       const witness = fields.get('witness') !== null;
       const standby = fields.get('standby') !== null;
-      await ask('POST', 'api/v1/members', { id, address: fieldText(fields, 'address'), witness, standby });
-      return `Node ${id} is a member and is catching up.`;
+      const address = fieldText(fields, 'address');
+      const { members } = (await ask<MembersAnswer>('GET', 'api/v1/members')).value;
+      await ask('POST', 'api/v1/members', { id, address, witness, standby });
+      return members.some((member) => member.id === id)
+        ? `Node ${id} keeps its role, and has the address ${address}. Start it there.`
+        : `Node ${id} is a member and is catching up.`;
     },
   });
 }

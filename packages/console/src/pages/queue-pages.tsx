@@ -59,6 +59,7 @@ export function QueuePages({ title, one, kind, columns, none, children }: QueueP
   const search = route.value.query['search'] ?? '';
   const query = {
     limit: String(rowsMax),
+    emptied: 'true',
     search: `${kind} ${search}`,
     sort: `${isDescending ? '-' : ''}${key}`,
     ...(columns.some((column) => column.key === 'policy') && { with: 'policy' }),

@@ -6,6 +6,7 @@ import { administersHost, seesBroker } from '../console-session.ts';
 import { numberText, rateText } from '../format.ts';
 import { AlarmList, alarmsOfHost } from '../parts/alarms.tsx';
 import { Count } from '../parts/count.tsx';
+import { publishToAnyQueue } from '../parts/publish.tsx';
 import type { Column } from '../parts/table.tsx';
 import { currentHost } from '../virtual-host.ts';
 import {
@@ -77,10 +78,17 @@ export function Queues(): JSX.Element {
         columns={columns}
         none="There are no queues yet. The first message or subscription creates one."
       >
-        {administersHost() && !showsAllHosts() && (
-          <button type="button" class="last" onClick={confirmRetryAll}>
-            Retry all dead letters…
-          </button>
+        {!showsAllHosts() && (
+          <div class="actions">
+            <button type="button" onClick={publishToAnyQueue}>
+              Send a message…
+            </button>
+            {administersHost() && (
+              <button type="button" onClick={confirmRetryAll}>
+                Retry all dead letters…
+              </button>
+            )}
+          </div>
         )}
       </QueuePages>
     </>

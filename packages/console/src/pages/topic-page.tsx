@@ -54,20 +54,21 @@ function SendButton({ topic }: { readonly topic: string }): JSX.Element | null {
 }
 
 /**
- * Only topics with subscribers have figures. While the node does not answer, the figures are hidden, and the other
+ * Only topics with subscribers or collecting queues have figures. While the node does not answer, the figures are hidden, and the other
  * parts of the page show the error.
  */
 function TopicFigures({ topic }: { readonly topic: string }): JSX.Element | null {
   const { value, error, isLate } = useResource<Page<TopicView>>(`api/v1/topics?search=${encodeURIComponent(topic)}`);
   const found = value?.items.find(({ name }) => name === topic);
   if (found === undefined || error !== null || isLate) return null;
-  const { inPerSecond = 0, outPerSecond = 0, consumers } = found;
+  const { inPerSecond = 0, outPerSecond = 0, consumers, queues = 0 } = found;
   return (
     <Figures
       figures={[
         { name: 'In', value: rateText(inPerSecond), note: '/s' },
         { name: 'Out', value: rateText(outPerSecond), note: '/s' },
         { name: 'Subscribers', value: numberText(consumers) },
+        { name: 'Queues', value: numberText(queues) },
       ]}
     />
   );

@@ -23,6 +23,7 @@ const columns: readonly Column<TopicView>[] = [
     cell: ({ name }) => <a href={destinationHref(name)}>{shortName(name)}</a>,
   },
   { key: 'consumers', title: 'Subscribers', isNumber: true, isMinor: true, value: ({ consumers }) => consumers },
+  { key: 'queues', title: 'Queues', isNumber: true, isMinor: true, value: ({ queues = 0 }) => queues },
   rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
   rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
   { key: 'waiting', title: 'Waiting', isNumber: true, value: ({ waitingMessages }) => waitingMessages },
@@ -37,7 +38,7 @@ const columns: readonly Column<TopicView>[] = [
   { key: 'dropped', title: 'Dropped', isNumber: true, isMinor: true, value: ({ droppedMessages }) => droppedMessages },
 ];
 
-/** Shows the topics with subscribers, and the backlog of these subscribers. */
+/** Shows the topics with subscribers or collecting queues, and the backlog of the subscribers. */
 export function Topics(): JSX.Element {
   const resource = useResource<readonly TopicView[]>('api/v1/topics');
   return (
@@ -57,7 +58,7 @@ export function Topics(): JSX.Element {
             none={
               topics.length > 0
                 ? 'No topic matches.'
-                : 'No topic has subscribers. Messages to a topic go to its subscribers and to its durable subscriptions.'
+                : 'No topic has subscribers, durable subscriptions or queues that collect it.'
             }
           />
         )}

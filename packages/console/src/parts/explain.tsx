@@ -10,13 +10,16 @@ type Reason = Explanation['reasons'][number];
 
 interface ExplainProps {
   readonly subject: string;
+  /** For a message: its queue. Other queues can have a copy with the same id. */
+  readonly queue?: string;
   /** Whether consumers have taken messages of this queue in the last seconds. */
   readonly isConsumed?: boolean;
 }
 
 /** Shows the reasons that `lockstep explain` gives for the state of messages. */
-export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Element {
-  const resource = useResource<Explanation>(`api/v1/explain?subject=${encodeURIComponent(subject)}`);
+export function Explain({ subject, queue, isConsumed = false }: ExplainProps): JSX.Element {
+  const query = new URLSearchParams({ subject, ...(queue !== undefined && { queue }) });
+  const resource = useResource<Explanation>(`api/v1/explain?${query.toString()}`);
   return (
     <Loaded resource={resource} what="the explanation">
       {(value) => (

@@ -137,6 +137,9 @@ export const featureLevels = {
   typedSelectors: 10,
   /** A settlement can have the outcome `rollback`. */
   rollbacks: 10,
+
+  /** The state has the links that operators have paused. */
+  pausedLinks: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

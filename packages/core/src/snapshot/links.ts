@@ -60,6 +60,8 @@ const kind = {
   linkList: 116,
   /** From feature level 8. */
   founding: 135,
+  /** From feature level 11. */
+  paused: 170,
 } as const;
 
 /** An item of a broker's link state. */
@@ -75,6 +77,7 @@ type Item =
   | { readonly kind: typeof kind.hasQueues; readonly since: number }
   | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
+  | { readonly kind: typeof kind.paused; readonly link: string }
   | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
       readonly kind: typeof kind.series;
@@ -92,7 +95,8 @@ type Item =
  */
 export function captureLinkState(state: ReplicatedState): readonly Item[] {
   const { links } = state;
-  if (links.self.incarnation === 0 && links.received.size === 0 && !links.hasQueues) return [];
+  if (links.self.incarnation === 0 && links.received.size === 0 && !links.hasQueues && links.paused.size === 0)
+    return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
   for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
@@ -106,6 +110,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
   for (const [, route] of sortByKey(links.routes.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
+  for (const link of [...links.paused].toSorted()) items.push({ kind: kind.paused, link });
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
@@ -168,6 +173,9 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
       break;
     case kind.founding:
       writeFounding(out, item.founding);
+      break;
+    case kind.paused:
+      writeText(out, item.link);
       break;
     case kind.forward:
       writeTopicCopy(out, item.forward);
@@ -290,6 +298,9 @@ export class LinkItemReader {
         break;
       case kind.founding:
         setFounding(links.foundings, readFounding(input));
+        break;
+      case kind.paused:
+        links.setPaused(readText(input), true);
         break;
       case kind.forward:
         restoreListedForward(this.#state, this.#topicCopy(input, 0));

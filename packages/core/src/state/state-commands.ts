@@ -204,6 +204,10 @@ export class StateCommands {
       case commandType.link:
         this.#links.apply(position, input);
         return;
+      case commandType.pauseLink: {
+        const isPaused = input.byte() === 1;
+        return this.#state.links.setPaused(decodeText(input.prefixed()), isPaused);
+      }
       case commandType.settings:
       case commandType.settingsRemovingHosts:
       case commandType.hostRemoved:

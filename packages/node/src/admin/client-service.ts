@@ -37,6 +37,8 @@ export interface ClientServicePorts extends AskingNode {
   /** Connections of this node's clients. They and the `subscriptions` are read over several turns. */
   readonly connections: () => Iterable<LocalConnection>;
   readonly subscriptions: () => RowSource<SubscriptionDetails>;
+  /** See `StatusReader.collectedTopics`. Absent: there are none. */
+  readonly collectedTopics?: () => Iterable<string>;
   /** Absent: this node reports none. */
   readonly topicRates?: () => TopicRates;
   /** Returns false if this node has no such session. */
@@ -99,7 +101,7 @@ export class ClientService {
       }),
       topics: this.#serveList({
         request: requests.listTopics,
-        rows: () => this.#topics(),
+        rows: () => this.#topics(ports.collectedTopics?.() ?? []),
         merge: mergeTopics,
         complete: async (topics) =>
           runInTurns(ports.clock, withRates(topics, (await requests.topicRates.collect()).items)),
@@ -113,7 +115,7 @@ export class ClientService {
     requests.closeConnection.serve((request) => this.#closeHere(request));
   }
 
-  /** Returns a complete list. Topics are those, patterns included, that have subscribers. */
+  /** Returns a complete list. Topics are those, patterns included, that have subscribers or collecting queues. */
   async all<What extends ListKind>(
     what: What,
     search: string = '',
@@ -171,7 +173,8 @@ export class ClientService {
   /** Connections and the requested page of topics of this node only. */
   async local(topics: LocalListQuery): Promise<LocalClients> {
     const { items } = await this.#page(this.#lists.connections, { ...allRows, limit: Infinity });
-    return { connections: items, topics: await this.#page(this.#lists.topics, topics) };
+    const subscribed = { ...this.#lists.topics, rows: () => this.#topics([]) };
+    return { connections: items, topics: await this.#page(subscribed, topics) };
   }
 
   /**
@@ -289,8 +292,13 @@ export class ClientService {
     }
   }
 
-  *#topics(): RowSource<TopicView> {
+  *#topics(collected: Iterable<string>): RowSource<TopicView> {
     const topics = new Map<string, TopicView>();
+    for (const name of collected) {
+      const queues = (topics.get(name)?.queues ?? 0) + 1;
+      topics.set(name, { name, consumers: 0, queues, waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 });
+      yield rowCost;
+    }
     for (const one of this.#ports.subscriptions()) {
       if (typeof one === 'number') {
         yield one;
@@ -331,9 +339,12 @@ function* mergeTopics(pages: readonly (readonly TopicView[])[]): Steps<readonly 
 function addTopic(topics: Map<string, TopicView>, part: TopicView): void {
   const { name, consumers, waitingMessages, waitingBytes, droppedMessages } = part;
   const merged = topics.get(name);
+  // Every node knows all queues, so their numbers are not added.
+  const queues = Math.max(merged?.queues ?? 0, part.queues ?? 0);
   topics.set(name, {
     name,
     consumers: (merged?.consumers ?? 0) + consumers,
+    ...(queues > 0 && { queues }),
     waitingMessages: (merged?.waitingMessages ?? 0) + waitingMessages,
     waitingBytes: (merged?.waitingBytes ?? 0) + waitingBytes,
     droppedMessages: (merged?.droppedMessages ?? 0) + droppedMessages,

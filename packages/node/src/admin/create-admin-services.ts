@@ -1,5 +1,3 @@
-import { messageFilter } from '@lockstep/stomp-server';
-
 import type { NodeLinking } from '../links/links-of.ts';
 import { nodeLimits } from '../limits/node-limits.ts';
 import type { NodeParts } from '../assembly/node-parts.ts';
@@ -15,7 +13,7 @@ import { ImportService } from './import-service.ts';
 import { ScheduleService } from './schedule-service.ts';
 import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
-import { QueueWork } from './queue-work.ts';
+import type { QueueWork } from './queue-work.ts';
 import { SettingsService } from './settings-service.ts';
 import { StatisticsService } from './statistics-service.ts';
 
@@ -43,8 +41,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   const { options, log, broker, requests, runner, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
-  const hasHost = (host: string): boolean => options.access?.virtualHosts?.has(host) === true;
-  const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter, hasHost });
+  const { work, hasHost } = parts;
   const common = {
     node,
     clock,
@@ -65,6 +62,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     ...common,
     connections: () => runner.sessions.connections(),
     subscriptions: () => broker.edge.eachSubscription(null),
+    collectedTopics: () => broker.status.collectedTopics(),
     topicRates: () => runner.traffic.topicRates,
     close: (session) => runner.sessions.close(session),
     forgetLogins: (user) => options.access?.external?.forgetLogins(user),
@@ -80,10 +78,12 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   const schedules = new ScheduleService(common);
   const ofHosts = { ...common, ...linking, log: options.log };
   const hostRemovals = new HostRemovals({ ...ofHosts, queueAdmin, schedules, clients });
+  const effects = new EffectService(parts, linking);
   const settings = new SettingsService({
     ...common,
     applied,
     countMessages: (host) => hostRemovals.countMessages(host),
+    forecastLosses: (document) => effects.forecastLosses(document),
   });
   const { imports, comparisons } = createImportServices(parts, linking, hasHost, settings);
   return {
@@ -95,7 +95,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
     clocks: new ClockService(common),
-    effects: new EffectService(parts, linking),
+    effects,
     hostRemovals,
     schedules,
     settings,

@@ -26,10 +26,12 @@ interface BrokerEffects extends Required<NodeEffects> {
  */
 export class EffectService {
   readonly #parts: NodeParts;
+  readonly #linking: NodeLinking;
 
   /** Begins to answer the questions of all nodes, including this one. */
   constructor(parts: NodeParts, linking: NodeLinking) {
     this.#parts = parts;
+    this.#linking = linking;
     const { requests, appliedSettings, options } = parts;
     requests.previewSettings.serve(async (document) => {
       const proposed = appliedSettings.propose(document);
@@ -56,6 +58,13 @@ export class EffectService {
       losses: mastersLosses ?? (await this.#askMasterForLosses(policies)),
       missing,
     };
+  }
+
+  /** On the master: the messages that the document would remove now. Null: it is not valid at this node. */
+  async forecastLosses(document: string): Promise<LossForecast | null> {
+    const { appliedSettings, options } = this.#parts;
+    const proposed = appliedSettings.propose(document);
+    return proposed && runInTurns(options.clock, new NodePreview(this.#parts, this.#linking, proposed).findLosses());
   }
 
   /** The user who owns the durable subscription with this queue: see `DestinationCatalog.ownerOf`. */

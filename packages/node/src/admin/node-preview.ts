@@ -69,6 +69,11 @@ export class NodePreview {
     return broker.isMaster ? { ...effects, losses: yield* this.#forecastLosses(changedFilters) } : effects;
   }
 
+  /** On the master: only the losses of `findEffects`. */
+  findLosses(): Steps<LossForecast> {
+    return this.#forecastLosses(this.#linking.nodeLinks.filtersChangedBy(this.#proposed.links));
+  }
+
   /** Incoming links whose user would be refused, and this broker's own links that the settings end. */
   #addEndedLinks(): void {
     const { linkListener, nodeLinks } = this.#linking;

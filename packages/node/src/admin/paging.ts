@@ -19,6 +19,8 @@ export interface ListQuery {
   readonly hosts?: readonly string[];
   /** For queues: a queue in `/queue/` may be left out if its name starts with none of these texts. */
   readonly prefixes?: readonly string[];
+  /** For queues: also those that have been emptied (`StatusReader.recentQueueNames`). */
+  readonly withEmptied?: boolean;
 }
 
 /** A query that this node answers itself. It is never sent to another node, so it can contain a function. */

@@ -16,7 +16,7 @@ const pageRequest: ListQuery = {
 /** Returns all queues, page by page. */
 export async function* queuePages(
   queueAdmin: Pick<QueueService, 'list'>,
-  filter: Partial<Pick<ListQuery, 'search' | 'prefixes' | 'hosts'>> = {},
+  filter: Partial<Pick<ListQuery, 'search' | 'prefixes' | 'hosts' | 'withEmptied'>> = {},
 ): AsyncGenerator<readonly QueueStatus[], void> {
   for (let after: string | null = null, isFirst = true; isFirst || after !== null; isFirst = false) {
     const { items, next } = await queueAdmin.list({ ...pageRequest, ...filter, after });

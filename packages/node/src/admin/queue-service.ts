@@ -4,6 +4,7 @@ import type {
   Edge,
   Mastership,
   QueueAccount,
+  QueueContents,
   QueueStatus,
   Replica,
   StatusReader,
@@ -18,13 +19,16 @@ import { formatQuantity } from '../explain/wording.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { Declined } from '../requests/request-router.ts';
+import { refuseGreaterLoss } from './confirmed-loss.ts';
 import { withCost } from './paging.ts';
 import type { ListQuery, LocalListQuery, Page, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
 import type { QueueWorkPorts } from './queue-work.ts';
 import { StreamReadings } from './stream-readings.ts';
 import type {
+  ConfirmedLoss,
   QueueAdminCursor,
+  QueueAdminRefusal,
   QueueAdminRequest,
   QueueAdminResult,
   QueueAdminStep,
@@ -45,6 +49,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
       StatusReader,
       | 'eachQueue'
       | 'queueNames'
+      | 'recentQueueNames'
       | 'queueStatuses'
       | 'describeQueue'
       | 'accountNames'
@@ -85,6 +90,7 @@ export class QueueService {
     this.#readings = new StreamReadings(ports);
     const { requests } = ports;
     requests.changeQueue.serve(this.#afterAnswered(({ order, cursor }) => ports.work.carryOut(order, cursor)));
+    requests.measureQueue.serve(async (query) => (await ports.work.measure(query)) ?? declined);
     requests.browseQueue.serve(this.#afterAnswered((query) => this.#page(query)));
     requests.describeQueue.serve(this.#afterAnswered(async (queue) => this.#view(queue, true) ?? 'none'));
     requests.listQueues.serve(this.#afterAnswered((query) => this.#listHere(query)));
@@ -109,6 +115,8 @@ export class QueueService {
       const part = `the request has stopped after at least ${formatQuantity(result.messages, 'message')}`;
       return { ...result, reason: `${part}: ${result.reason}` };
     }
+    const collecting = result.done ? await this.#explainCollecting(order) : null;
+    if (result.done && collecting !== null) return { ...result, warning: collecting, remains: true };
     const bound = result.done && result.warning === undefined ? this.#countBound(order) : 0;
     if (result.done && bound > 0) {
       const left = `left ${formatQuantity(bound, 'message')} on the way to another broker`;
@@ -125,6 +133,59 @@ export class QueueService {
     const hint = nearest === null ? '' : `; did you mean ${nearest}?`;
     if (result.done) return { ...result, warning: `${name} was unknown: it had no messages and no consumers${hint}` };
     return result.why === 'not-found' ? { ...result, reason: result.reason + hint } : result;
+  }
+
+  /**
+   * Returns what a purge or a deletion would destroy, of the messages up to the position `through`, or of all. Null: no
+   * master has answered.
+   */
+  async contents(queue: string, through: number | null = null): Promise<QueueContents | null> {
+    const { requests, clock } = this.#ports;
+    for (let attempts = 1; ; attempts++) {
+      const { reply, failure } = await requests.measureQueue.ask({ queue, through });
+      const contents = reply ?? (failure === 'declined' ? await this.#estimateContents(queue) : null);
+      if (contents !== null || attempts === attemptsMax) return contents;
+      await sleep(clock, retryMs);
+    }
+  }
+
+  /** A master of version 0.10.0 only has the totals of a queue. They include all messages up to its earlier position. */
+  async #estimateContents(queue: string): Promise<QueueContents | null> {
+    const { requests } = this.#ports;
+    const { reply: through } = await requests.appliedPosition.ask();
+    const { reply: view } = await requests.describeQueue.ask(queue);
+    if (through === undefined || view === undefined) return null;
+    const { ready, unsettled, bytes, depth } = view === 'none' ? { ready: 0, unsettled: 0, bytes: 0, depth: 0 } : view;
+    return { through, ready, freedBytes: Math.round((bytes * ready) / (depth || 1)), held: unsettled, newer: 0 };
+  }
+
+  /** Returns why a queue still collects topics after its deletion; null: it does not, or this is another request. */
+  async #explainCollecting(order: QueueAdminRequest): Promise<string | null> {
+    if (order.type !== 'delete' || order.ofRemovedHost === true) return null;
+    const { reply: view } = await this.#ports.requests.describeQueue.ask(order.queue);
+    if (view === undefined || view === 'none' || view.topic === null) return null;
+    const cause =
+      view.consumers > 0
+        ? 'a consumer is connected: stop it, and repeat the deletion'
+        : 'a policy with `topics` says so, or a consumer has just subscribed';
+    return `${order.queue} still exists and goes on collecting ${view.topic}, because ${cause}`;
+  }
+
+  /**
+   * Limits a request to the loss that its user has confirmed. `first` is the cursor that the master has begun the
+   * request with. Later messages are safe already, so the queue is measured after that.
+   */
+  async #confine(
+    order: QueueAdminRequest & { readonly queue: string },
+    confirmed: ConfirmedLoss,
+    first: QueueAdminCursor,
+  ): Promise<QueueAdminCursor | QueueAdminRefusal> {
+    const through = Math.min(first.through, confirmed.through);
+    const contents = await this.contents(order.queue, through);
+    if (contents === null)
+      return { done: false, why: 'no-leader', reason: 'no master has answered, and nothing was deleted', messages: 0 };
+    const refusal = refuseGreaterLoss(order, confirmed, contents);
+    return refusal ?? (order.type === 'purge' ? { ...first, through, left: confirmed.messages } : first);
   }
 
   /** Counts the messages that a request to empty a queue cannot reach, because they are bound to links. */
@@ -170,7 +231,10 @@ export class QueueService {
         }
         if (step.next === null && mayMissMessages) return { done: true, messages, warning: countWarning };
         if (step.next === null) return { done: true, messages, ...found };
-        cursor = step.next;
+        const next: QueueAdminCursor | QueueAdminRefusal =
+          cursor === null && 'confirmed' in order ? await this.#confine(order, order.confirmed, step.next) : step.next;
+        if ('why' in next) return next;
+        cursor = next;
         attempts = 1;
         continue;
       }
@@ -237,10 +301,11 @@ export class QueueService {
     const { broker, pager } = this.#ports;
     const textsOf = ({ name }: QueueRow): readonly (string | null)[] => [name, broker.replica.topicOf(name)];
     const kind = { keyOf: ({ name }: QueueRow) => name, textsOf, sortedBy: sortQueueBy };
+    const names = query.withEmptied === true ? broker.status.recentQueueNames() : broker.status.queueNames();
     if (query.sort !== 'name')
-      return pager.page<QueueStatus>(query, kind, withCost(broker.status.eachQueue(), statusCost));
+      return pager.page<QueueStatus>(query, kind, withCost(broker.status.eachQueue(names), statusCost));
     // Reads the status only of queues on the page, so that very long lists can be read page by page.
-    const page = await pager.page(query, kind, namesOf(broker.status.queueNames(), query));
+    const page = await pager.page(query, kind, namesOf(names, query));
     return { ...page, items: broker.status.queueStatuses(page.items.map(({ name }) => name)) };
   }
 

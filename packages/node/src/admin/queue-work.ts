@@ -4,6 +4,7 @@ import type {
   MessageFilter,
   ProposedAdminWork,
   QueueAdmin,
+  QueueContents,
   Replica,
   StatusReader,
 } from '@lockstep/core';
@@ -27,8 +28,15 @@ import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import { changeMessage } from './change-message.ts';
-import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep, UnknownQueue } from './types.ts';
-import { forwardsNeedUpgrade } from '../links/backlog-service.ts';
+import type {
+  ContentsQuery,
+  QueueAdminCursor,
+  QueueAdminRequest,
+  QueueAdminRefusal,
+  QueueAdminStep,
+  UnknownQueue,
+} from './types.ts';
+import { forwardsNeedUpgrade } from '../links/link-views.ts';
 
 export interface QueueWorkPorts {
   readonly clock: Clock;
@@ -126,6 +134,14 @@ export class QueueWork {
     const through = master?.queueAdmin?.answeredThrough;
     if (through !== undefined && through > replica.applied)
       await this.#waitUntilApplied(through, mastershipNumber, earlierCommandsMs);
+  }
+
+  /** Returns null if this node is not the master. */
+  async measure({ queue, through }: ContentsQuery): Promise<QueueContents | null> {
+    const { broker, clock } = this.#ports;
+    await this.#awaitEarlierCommands();
+    const queueAdmin = broker.master?.queueAdmin ?? null;
+    return queueAdmin && runInTurns(clock, queueAdmin.measure(queue, through ?? broker.replica.applied));
   }
 
   /**

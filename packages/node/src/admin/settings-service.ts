@@ -1,8 +1,9 @@
 import { featureLevels } from '@lockstep/core';
-import type { Mastership, Replica, SettingsRevision } from '@lockstep/core';
+import type { LossForecast, Mastership, Replica, SettingsRevision } from '@lockstep/core';
 import { sleep } from '@lockstep/kernel';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
+import { noSettings } from '../settings/applied-settings.ts';
 import type { AppliedSettings, SettingsCheck } from '../settings/applied-settings.ts';
 import { settingsMs } from '../requests/node-requests.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
@@ -10,6 +11,7 @@ import { declined } from '../requests/request-router.ts';
 import type { Declined, NodeAnswers } from '../requests/request-router.ts';
 import { formatList } from '../explain/wording.ts';
 import type { QueueWork } from './queue-work.ts';
+import { exceedsLoss, lossOf } from './settings-loss.ts';
 import type { NewRevision, SettingsChange } from './types.ts';
 
 export interface SettingsAnswer<Value> {
@@ -21,7 +23,7 @@ export interface SettingsAnswer<Value> {
 export type SettingsOutcome =
   /** `pending`: members that have not confirmed the revision. They get it with the log. */
   | { readonly done: true; readonly pending: readonly NodeId[] }
-  /** `outdated`: another change has taken the number of the revision, or its virtual hosts have changed. */
+  /** `outdated`: another change has taken the number of the revision, or its virtual hosts or losses have changed. */
   | { readonly done: false; readonly why: 'outdated' | 'no-leader' | 'unknown'; readonly reason: string };
 
 export interface SettingsServicePorts extends AskingNode {
@@ -33,6 +35,8 @@ export interface SettingsServicePorts extends AskingNode {
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
   /** See `HostRemovals.countMessages`. */
   readonly countMessages: (host: string) => Promise<number>;
+  /** See `EffectService.forecastLosses`. */
+  readonly forecastLosses: (document: string) => Promise<LossForecast | null>;
   /** The feature level in use. */
   readonly level: () => number;
 }
@@ -75,8 +79,14 @@ export class SettingsService {
    * revision.
    */
   async read(revision: number | null): Promise<SettingsAnswer<SettingsRevision | null>> {
+    if (revision === 0) return { value: noSettings, confirmed: true };
     const { reply, failure } = await this.#ports.requests.readSettings.ask(revision);
     return { value: (reply ?? this.#find(revision))[0] ?? null, confirmed: failure === undefined };
+  }
+
+  /** The revisions that this node has, oldest first. */
+  get localRevisions(): readonly SettingsRevision[] {
+    return this.#ports.applied.revisions;
   }
 
   /** Newest first. */
@@ -155,33 +165,25 @@ export class SettingsService {
   }
 
   /** On the master. Declines if the outcome is unknown. */
-  async #add({
-    addedHosts = [],
-    removedHosts = [],
-    keepsMessages,
-    ...added
-  }: NewRevision): Promise<boolean | Declined> {
+  async #add(added: NewRevision): Promise<boolean | Declined> {
     const { applied, level, replica } = this.#ports;
     if (added.revision === applied.current.revision + 1 && level() >= featureLevels.settings) {
       // The node that asks may not know yet that one of the added hosts is still being removed.
-      if (addedHosts.some((host) => replica.removingHosts.includes(host))) return false;
-      if (!(await this.#propose(added, removedHosts, keepsMessages === true))) return declined;
+      if (added.addedHosts?.some((host) => replica.removingHosts.includes(host)) === true) return false;
+      if (!(await this.#propose(added))) return declined;
     }
     const [found] = this.#find(added.revision);
     return found?.atMs === added.atMs && found.author === added.author && found.document === added.document;
   }
 
   /**
-   * Proposes the revision, unless `keepsMessages` is set and a removed host has messages. Returns false if the outcome
-   * is unknown. The removed hosts are closed before their messages are counted, so no message arrives between the count
-   * and the revision, or behind the revision.
+   * Proposes the revision, unless it removes more messages than `keepsMessages` and `acceptedLoss` allow. Returns false
+   * if the outcome is unknown. The removed hosts are closed before their messages are counted, so no message arrives
+   * between the count and the revision, or behind the revision.
    */
-  async #propose(
-    revision: SettingsRevision,
-    removedHosts: readonly string[],
-    keepsMessages: boolean,
-  ): Promise<boolean> {
-    const { work, broker, countMessages } = this.#ports;
+  async #propose(revision: NewRevision): Promise<boolean> {
+    const { removedHosts = [], keepsMessages = false, acceptedLoss } = revision;
+    const { work, broker, countMessages, forecastLosses } = this.#ports;
     const closing = broker.master?.queueAdmin ?? null;
     if (closing === null) return false;
     const reopen = closing.closeHosts(removedHosts);
@@ -189,6 +191,11 @@ export class SettingsService {
       for (const host of keepsMessages ? removedHosts : []) {
         if (typeof (await work.proposeAndWait((admin) => admin.inFlight)) !== 'number') return false;
         if ((await countMessages(host)) > 0) return true;
+      }
+      if (acceptedLoss !== undefined) {
+        if (typeof (await work.proposeAndWait((admin) => admin.inFlight)) !== 'number') return false;
+        const forecast = await forecastLosses(revision.document);
+        if (forecast !== null && exceedsLoss(lossOf(forecast), acceptedLoss)) return true;
       }
       if (broker.master?.queueAdmin !== closing) return false;
       return typeof (await work.proposeAndWait((admin) => admin.addSettings(revision, removedHosts))) === 'number';

@@ -116,7 +116,7 @@ function* findTopics(text: string, topics: readonly TopicView[], isVisible: IsVi
     const { name } = topic;
     if (pattern === null && (name === text || DestinationPattern.parse(name)?.covers(text) === true))
       consumers += topic.consumers;
-    if (pattern?.covers(name) === true && isVisible(name))
+    if (topic.consumers > 0 && pattern?.covers(name) === true && isVisible(name))
       found.push(toFigures(name, { ...emptyQueue, consumers: topic.consumers }, null));
     yield checkCost;
   }

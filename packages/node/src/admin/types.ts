@@ -3,13 +3,21 @@ import type { NodeId } from '@lockstep/kernel';
 import type { MapMessageEntry } from '@lockstep/openwire-server';
 
 import type { DestinationRule } from '../settings/destination-policies.ts';
+import type { SettingsLoss } from './settings-loss.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { ConnectionRates } from '../watch/session-traffic.ts';
 
+/** The loss that an operator has seen in a preview (`QueueContents`), and has accepted. */
+export interface ConfirmedLoss {
+  /** Messages that have entered the queue after this position of the log are not part of it. */
+  readonly through: number;
+  readonly messages: number;
+}
+
 /** An operator's request that changes queues. Names are canonical: `/queue/NAME`. */
 export type QueueAdminRequest =
-  /** Drops all messages that no consumer holds. */
-  | { readonly type: 'purge'; readonly queue: string }
+  /** Drops all messages that no consumer holds, or only the `confirmed` ones. */
+  | { readonly type: 'purge'; readonly queue: string; readonly confirmed?: ConfirmedLoss }
   /** Moves the first `count` messages (null: all) that match the selector and that no consumer holds. */
   | {
       readonly type: 'move';
@@ -27,9 +35,15 @@ export type QueueAdminRequest =
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
   /**
    * Deletes the queue with all its messages. `forced`: even if it has consumers. `ofRemovedHost`: refuse the deletion
-   * if the queue's virtual host exists.
+   * if the queue's virtual host exists. `confirmed`: refuse it if the queue has other messages.
    */
-  | { readonly type: 'delete'; readonly queue: string; readonly forced: boolean; readonly ofRemovedHost?: boolean };
+  | {
+      readonly type: 'delete';
+      readonly queue: string;
+      readonly forced: boolean;
+      readonly ofRemovedHost?: boolean;
+      readonly confirmed?: ConfirmedLoss;
+    };
 
 /** Returns one dead letter to its original queue, or deletes one message. Earlier versions decline these types. */
 export interface MessageRequest {
@@ -40,8 +54,11 @@ export interface MessageRequest {
 
 export interface QueueAdminRefusal {
   readonly done: false;
-  /** `unknown`: the request may have been carried out, not at all or in part. */
-  readonly why: 'refused' | 'not-found' | 'busy' | 'no-leader' | 'unknown';
+  /**
+   * `outdated`: the request would destroy more than its `ConfirmedLoss`. `unknown`: the request may have been carried
+   * out, not at all or in part.
+   */
+  readonly why: 'refused' | 'not-found' | 'busy' | 'outdated' | 'no-leader' | 'unknown';
   /** For operators. */
   readonly reason: string;
   /** Number of messages that were certainly processed before the request ended. */
@@ -50,7 +67,20 @@ export interface QueueAdminRefusal {
 
 export type QueueAdminResult =
   /** `warning`: the request names a queue that the master did not know, it has left messages, or the count may be too low. */
-  { readonly done: true; readonly messages: number; readonly warning?: string } | QueueAdminRefusal;
+  | {
+      readonly done: true;
+      readonly messages: number;
+      readonly warning?: string;
+      /** After a deletion: the queue still exists, and goes on collecting the messages of its topics. */
+      readonly remains?: true;
+    }
+  | QueueAdminRefusal;
+
+export interface ContentsQuery {
+  readonly queue: string;
+  /** Null: the present position of the log. */
+  readonly through: number | null;
+}
 
 /** The response to `GET /api/v1/queues/{name}`. */
 export interface QueueAdminView extends QueueStatus {
@@ -183,6 +213,8 @@ export interface TopicView {
   readonly outPerSecond?: number;
   readonly name: string;
   readonly consumers: number;
+  /** The queues and durable subscriptions that collect its messages; absent: none. */
+  readonly queues?: number;
   readonly waitingMessages: number;
   readonly waitingBytes: number;
   readonly droppedMessages: number;
@@ -294,4 +326,6 @@ export interface NewRevision extends SettingsRevision {
   readonly removedHosts?: readonly string[];
   /** The master refuses the revision if one of `removedHosts` has messages. */
   readonly keepsMessages?: boolean;
+  /** The master refuses the revision if it would remove more messages. Versions before 0.11 ignore this field. */
+  readonly acceptedLoss?: SettingsLoss;
 }

@@ -11,7 +11,7 @@ import type { Explanation } from '../explain/types.ts';
 import { HostLimits } from '../limits/host-limits.ts';
 import { nodeLimits } from '../limits/node-limits.ts';
 import type { NodeLimits } from '../limits/node-limits.ts';
-import { membershipChange, withRemovalAdvice } from '../members/member-request.ts';
+import { membershipChange, refuseMove, withRemovalAdvice } from '../members/member-request.ts';
 import type { MembersChange } from '../members/member-request.ts';
 import { readMemberUsers } from '../members/member-users.ts';
 import { BrokerRunner } from '../runner/broker-runner.ts';
@@ -271,8 +271,12 @@ export class BrokerNode implements RunningNode {
     return this.log.status;
   }
 
-  async explain(subject: string, isVisible?: (queue: string) => boolean): Promise<Explanation | null> {
-    return this.services.explainer.explain(subject, isVisible);
+  async explain(
+    subject: string,
+    isVisible?: (queue: string) => boolean,
+    inQueue?: string,
+  ): Promise<Explanation | null> {
+    return this.services.explainer.explain(subject, isVisible, inQueue);
   }
 
   queues(): readonly QueueStatus[] {
@@ -317,6 +321,8 @@ export class BrokerNode implements RunningNode {
     const request = membershipChange(change, this.log.status, authenticatesMembers);
     const isRefused = 'why' in request;
     if (isRefused) return request;
+    const obstacle = request.addresses === undefined ? null : refuseMove(change.id, await this.log.members.view());
+    if (obstacle !== null) return obstacle;
     return withRemovalAdvice(await this.log.members.change(request), change, this.log.status.members);
   }
 

@@ -2,6 +2,7 @@ import type { AccessControl, Broker } from '@lockstep/core';
 import type { Connection, NodeId } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
+import type { QueueWork } from '../admin/queue-work.ts';
 import type { ClientLimitCounters } from '../alarms/limit-alarms.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
@@ -19,6 +20,9 @@ export interface NodeParts {
   readonly broker: Broker;
   readonly requests: NodeRequests;
   readonly voterDisks: VoterDisks;
+  readonly work: QueueWork;
+  /** Whether the settings in force at this node have the virtual host. */
+  readonly hasHost: (host: string) => boolean;
   readonly runner: BrokerRunner;
   readonly appliedSettings: AppliedSettings;
   /** See `readMemberUsers`. */

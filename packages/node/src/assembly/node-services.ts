@@ -1,5 +1,7 @@
 import type { LogMemberStatus } from '@lockstep/raft-log';
+import { messageFilter } from '@lockstep/stomp-server';
 
+import { QueueWork } from '../admin/queue-work.ts';
 import { createAdminServices } from '../admin/create-admin-services.ts';
 import type { AdminServices } from '../admin/create-admin-services.ts';
 import { DiskHandover } from '../master/disk-handover.ts';
@@ -32,7 +34,9 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
 }
 
 /** Creates the services of a node whose log is open. */
-export function createNodeServices(node: Omit<NodeParts, 'requests' | 'voterDisks'>): NodeServices {
+export function createNodeServices(
+  node: Omit<NodeParts, 'requests' | 'voterDisks' | 'work' | 'hasHost'>,
+): NodeServices {
   const { options, log, serve } = node;
   const members = (): readonly LogMemberStatus[] => log.status.members;
   const requests = new NodeRequests({
@@ -46,7 +50,15 @@ export function createNodeServices(node: Omit<NodeParts, 'requests' | 'voterDisk
     return true;
   });
   const voterDisks = watchVoterDisks({ ...node, requests });
-  const parts = { ...node, requests, voterDisks };
+  const hasHost = (host: string): boolean => options.access?.virtualHosts?.has(host) === true;
+  const work = new QueueWork({
+    clock: options.clock,
+    broker: node.broker,
+    records: log,
+    filterOf: messageFilter,
+    hasHost,
+  });
+  const parts = { ...node, requests, voterDisks, work, hasHost };
   const linking = createNodeLinking(parts);
   const explainer: Explainer = createExplainer(parts, linking.nodeLinks, (queue) => watch.history.trendOf(queue));
   const watch = createMonitoring(parts, linking, explainer);
@@ -83,7 +95,12 @@ export function createNodeServices(node: Omit<NodeParts, 'requests' | 'voterDisk
   };
 }
 
-function watchVoterDisks({ options, log, requests, runner }: Omit<NodeParts, 'voterDisks'>): VoterDisks {
+function watchVoterDisks({
+  options,
+  log,
+  requests,
+  runner,
+}: Pick<NodeParts, 'options' | 'log' | 'requests' | 'runner'>): VoterDisks {
   requests.diskUsage.serve(async () => (await log.disk.measure()) ?? 'none');
   const disks = new VoterDisks({
     clock: options.clock,

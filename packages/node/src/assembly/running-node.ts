@@ -57,7 +57,7 @@ export interface RunningNode {
    * can't be asked. Null if the subject is invalid. `isVisible` tells which other queues the answer may suggest;
    * absent: all.
    */
-  explain(subject: string, isVisible?: (queue: string) => boolean): Promise<Explanation | null>;
+  explain(subject: string, isVisible?: (queue: string) => boolean, inQueue?: string): Promise<Explanation | null>;
   /** Whether the node can serve clients: as the master with a majority, or as a slave of a master that it hears. */
   readiness(): Readiness;
   /** The listener is called when the process must end, because its disk failed, a port is taken or an invariant broke. */
@@ -74,7 +74,10 @@ export interface RunningNode {
 /** Services for the whole broker. They work on any node. */
 export interface OperatorServices {
   /** Shows and changes queues. */
-  readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listLocal' | 'localAccounts' | 'queue' | 'page'>;
+  readonly queueAdmin: Pick<
+    QueueService,
+    'carryOut' | 'contents' | 'list' | 'listLocal' | 'localAccounts' | 'queue' | 'page'
+  >;
   /** The virtual hosts. */
   readonly hosts: Pick<HostLimits, 'list'>;
   /** The clients of all nodes. */
@@ -97,7 +100,10 @@ export interface OperatorServices {
   /** Messages that are sent repeatedly. */
   readonly schedules: Pick<ScheduleService, 'list' | 'remove'>;
   /** The settings of the broker. */
-  readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'checkWitnesses' | 'add'>;
+  readonly settings: Pick<
+    SettingsService,
+    'read' | 'history' | 'localRevisions' | 'readForChange' | 'check' | 'checkWitnesses' | 'add'
+  >;
   /** What a change of the settings would do. */
   readonly effects: Pick<EffectService, 'find' | 'ownerOf'>;
   /** Deletes the contents of removed virtual hosts. */

@@ -33,6 +33,7 @@ import {
   departureReasons,
   messageReasons,
   summarizeMessage,
+  notInQueueReason,
   notStoredReason,
   unknownMessageReason,
 } from './message-reasons.ts';
@@ -130,16 +131,26 @@ export class Explainer {
       const subject = parseSubject(text);
       return subject === null ? declined : this.#explainAsMaster(subject);
     });
+    ports.requests.explainCopy.serve(({ position, queue }) =>
+      this.#explainAsMaster({ kind: 'message', name: String(position), position, queue }),
+    );
     ports.requests.clientsView.serve((destination) => this.#localView(destination));
     ports.requests.departures.serve((position) => ports.broker.replica.transfersOf(position));
   }
 
-  /** Returns null if the subject is invalid. `isVisible` tells which other queues the answer may suggest. */
-  async explain(text: string, isVisible: (queue: string) => boolean = anyQueue): Promise<Explanation | null> {
-    const subject = parseSubject(text);
-    if (subject === null) return null;
-    const { reply } = await this.#ports.requests.explain.ask(subject.name);
-    const explanation = reply ?? (await this.#explainWithoutMaster(subject));
+  /**
+   * Returns null if the subject is invalid. `isVisible` tells which other queues the answer may suggest. `inQueue`
+   * chooses among the copies of a message.
+   */
+  async explain(
+    text: string,
+    isVisible: (queue: string) => boolean = anyQueue,
+    inQueue?: string,
+  ): Promise<Explanation | null> {
+    const parsed = parseSubject(text);
+    if (parsed === null) return null;
+    const subject = parsed.kind === 'message' && inQueue !== undefined ? { ...parsed, queue: inQueue } : parsed;
+    const explanation = (await this.#askMaster(subject)) ?? (await this.#explainWithoutMaster(subject));
     const visible = explanation.reasons.filter(({ code, queue }) => !namingCodes.has(code) || isVisible(String(queue)));
     const reasons = visible.map((reason) => {
       const { code, nearest } = reason;
@@ -178,10 +189,21 @@ export class Explainer {
     return [this.#localView(destination), ...views];
   }
 
+  async #askMaster(subject: Subject): Promise<Explanation | undefined> {
+    const { explain, explainCopy } = this.#ports.requests;
+    if (subject.kind === 'message' && subject.position !== null && subject.queue !== undefined) {
+      const { reply, failure } = await explainCopy.ask({ position: subject.position, queue: subject.queue });
+      // A master of version 0.10.0 declines, and can only explain the first copy that it finds.
+      if (failure !== 'declined') return reply;
+    }
+    return (await explain.ask(subject.name)).reply;
+  }
+
   async #explainAsMaster(subject: Subject): Promise<Explanation> {
     const { broker, links, requests } = this.#ports;
     const position = subject.kind === 'message' ? subject.position : null;
-    const message = position === null ? null : broker.status.describeMessage(position);
+    const inQueue = subject.kind === 'message' ? subject.queue : undefined;
+    const message = position === null ? null : broker.status.describeMessage(position, inQueue);
     const at = message?.destination ?? null;
     const input = await this.#gatherInput(subject.kind === 'message' ? at : subject.name);
     const scheduled = subject.kind === 'message' ? [] : await scheduledReason(subject.name, this.#ports, input.nowMs);
@@ -264,10 +286,13 @@ export class Explainer {
     }
     const { kind, position } = subject;
     if (position === null) return { subject: name, kind, summary: 'not stored', reasons: [notStoredReason(name)] };
-    const message = broker.status.describeMessage(position);
+    const message = broker.status.describeMessage(position, subject.queue);
     const left = departureReasons(input.left);
     if (message === null) {
-      const unknown = unknownMessageReason(position, broker.replica.applied, input.left.mayHaveForgotten);
+      const unknown =
+        subject.queue === undefined
+          ? unknownMessageReason(position, broker.replica.applied, input.left.mayHaveForgotten)
+          : notInQueueReason(position, subject.queue, broker.replica.applied);
       if (left.length === 0) return { subject: name, kind, summary: 'not there', reasons: [unknown] };
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }

@@ -83,6 +83,12 @@ export function unknownMessageReason(id: number, newest: number, mayHaveLeft: bo
   return { code: 'unknown-message', text, newest };
 }
 
+/** One queue does not have the message. Other queues may still have their copies. */
+export function notInQueueReason(id: number, queue: string, newest: number): Reason {
+  const text = `message ${id} is not in ${queue}: ${formatCommand('queues', queue)} shows where the messages of the queue went`;
+  return { code: 'unknown-message', text, newest };
+}
+
 /**
  * Why the message does not move. The caller adds the reasons of its queue. `dispatch` describes that queue; null on a
  * slave.

@@ -14,7 +14,8 @@ import type { ExchangeNames } from '@lockstep/kernel';
 export type Subject =
   | { readonly kind: 'queue'; readonly name: string }
   | { readonly kind: 'topic'; readonly name: string }
-  | { readonly kind: 'message'; readonly name: string; readonly position: number | null };
+  /** `queue`: only the copy of the message in that queue. */
+  | { readonly kind: 'message'; readonly name: string; readonly position: number | null; readonly queue?: string };
 
 /** Valid subjects, for error texts. */
 export const subjectForms = '/queue/NAME, /topic/NAME, NAME (which is /queue/NAME), or the message-id of a MESSAGE';

@@ -170,3 +170,9 @@ export interface SubscriptionsInput {
 
 /** What a node knows about the links by which a message has left (`Replica.transfersOf`). */
 export type Departures = ReturnType<Replica['transfersOf']>;
+
+/** A message in one of its queues. The copies that a topic or a composite destination makes have the same id. */
+export interface MessageCopy {
+  readonly position: number;
+  readonly queue: string;
+}

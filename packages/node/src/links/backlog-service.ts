@@ -1,9 +1,12 @@
 import { readMessage } from '@lockstep/core';
 import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
 import type { EndedSubscriptions, OversizedMessages } from '@lockstep/federation';
-import { isTopic } from '@lockstep/kernel';
+import { isTopic, runInTurns } from '@lockstep/kernel';
 
+import { countBacklogs } from './backlog-counts.ts';
+import { formatQuantity } from '../explain/wording.ts';
 import type { LinkedNode } from './link-listener.ts';
+import { forwardsNeedUpgrade } from './link-views.ts';
 import type { DiscardOutcome, HandOverOutcome, RemoteBacklogView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 import type { LogPosition } from '@lockstep/kernel';
@@ -15,8 +18,6 @@ const noLeader: DiscardOutcome = {
     'no master that can delete these messages has answered: check the master and its version with `lockstep status`',
 };
 
-export const forwardsNeedUpgrade =
-  'messages for linked brokers can be changed only when all nodes run version 0.6.0 or later: finish the upgrade first';
 const oldLevel: DiscardOutcome = { done: false, why: 'refused', reason: forwardsNeedUpgrade };
 
 /** Shows and deletes what is kept for other brokers, on whichever node operators ask. The master answers. */
@@ -58,8 +59,15 @@ export class BacklogService {
     return (await this.#node.requests.listBacklogs.ask()).reply ?? null;
   }
 
-  /** Deletes the messages that are kept for a broker, and ends its subscriptions. */
-  async discard(broker: string): Promise<DiscardOutcome> {
+  /** Deletes the topic messages that are kept for a broker, unless they exceed `messagesMax`, and ends its subscriptions. */
+  async discard(broker: string, messagesMax?: number): Promise<DiscardOutcome> {
+    const backlogs = messagesMax === undefined ? [] : await this.list();
+    if (backlogs === null) return noLeader;
+    const messages = backlogs.find((one) => one.broker === broker)?.messages ?? 0;
+    if (messages > (messagesMax ?? Infinity)) {
+      const reason = `nothing was deleted, because broker ${broker} would lose ${formatQuantity(messages, 'message')}, and not ${messagesMax}: confirm again`;
+      return { done: false, why: 'outdated', reason };
+    }
     return (await this.#node.requests.discardBacklog.ask(broker)).reply ?? noLeader;
   }
 
@@ -76,9 +84,16 @@ export class BacklogService {
     return (await this.#node.requests.discardOversized.ask(broker)).reply ?? noLeader;
   }
 
-  #views(): Promise<readonly RemoteBacklogView[]> {
+  #count(): Promise<readonly Omit<RemoteBacklogView, 'sinceMs'>[]> {
+    return runInTurns(this.#node.options.clock, countBacklogs(this.#node.broker, this.#links));
+  }
+
+  async #views(): Promise<readonly RemoteBacklogView[]> {
     return Promise.all(
-      this.local.map(async (backlog) => ({ ...backlog, sinceMs: await this.#readFirstTime(backlog.broker) })),
+      (await this.#count()).map(async (backlog) => ({
+        ...backlog,
+        sinceMs: await this.#readFirstTime(backlog.broker),
+      })),
     );
   }
 
@@ -114,9 +129,9 @@ export class BacklogService {
     return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
   }
 
-  #discard(broker: string): DiscardOutcome {
-    const found = this.local.find((backlog) => backlog.broker === broker);
-    if (found === undefined) {
+  async #discard(broker: string): Promise<DiscardOutcome> {
+    const found = (await this.#count()).find((backlog) => backlog.broker === broker);
+    if (found === undefined || !this.local.some((backlog) => backlog.broker === broker)) {
       const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };
     }

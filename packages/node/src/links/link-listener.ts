@@ -6,6 +6,7 @@ import type { IncomingLink } from '@lockstep/stomp-server';
 
 import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
+import type { QueueWork } from '../admin/queue-work.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
 import type { NodeLinks } from './node-links.ts';
 
@@ -17,6 +18,7 @@ export interface LinkedNode {
   readonly broker: Broker;
   readonly requests: NodeRequests;
   readonly runner: BrokerRunner;
+  readonly work: Pick<QueueWork, 'proposeAndWait'>;
   /** The master as this node knows it; null: none. */
   readonly master: () => NodeId | null;
 }

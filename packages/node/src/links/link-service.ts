@@ -1,3 +1,4 @@
+import { featureLevels } from '@lockstep/core';
 import { isIncomingLink } from '@lockstep/federation';
 import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
@@ -11,6 +12,7 @@ import type { LinkCommandRequest, LinkOutcome, LinkView } from './link-views.ts'
 import type { NodeLinks } from './node-links.ts';
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
+const forgottenPause = `a restart resumes the link, because the broker stores pauses only from feature level ${featureLevels.pausedLinks} on: pause it again after the upgrade`;
 
 /** Lets operators inspect and control links at any node. The master answers. */
 export class LinkService {
@@ -81,11 +83,14 @@ export class LinkService {
     const { options, log, requests } = this.#node;
     const outcome = (await requests.commandLink.ask(order)).reply ?? noLeader;
     if (!outcome.done || order.type === 'release') return outcome;
-    // Every member must know that the link is paused or resumed, because any member may become the master.
+    const isStored = log.level >= featureLevels.pausedLinks;
+    if (isStored && order.type === 'pause') return outcome;
+    // Without the log, every member must be told, because any member may become the master. A pause can be older than
+    // the feature level, so its end is always told.
     const others = log.status.members.filter(({ id, alive }) => id !== options.node && alive);
     await Promise.all(others.map(({ id }) => requests.noteLinkCommand.ask(id, order)));
     this.#applyPause(order);
-    return outcome;
+    return order.type === 'pause' ? { done: true, warning: forgottenPause } : outcome;
   }
 
   #withFurtherLinks(): readonly LinkView[] {
@@ -96,15 +101,17 @@ export class LinkService {
     });
   }
 
-  #executeAsMaster(order: LinkCommandRequest): LinkOutcome {
+  async #executeAsMaster(order: LinkCommandRequest): Promise<LinkOutcome> {
     const { type, link } = order;
     const known = this.local.find(({ name }) => name === link);
+    // A paused link may have left the list, and would be paused again when it returns.
+    if (type === 'resume' && this.#node.broker.replica.state.links.paused.has(link)) return this.#changePause(order);
     if (known === undefined) {
       const names = this.local.map(({ name }) => name);
       const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
       return { done: false, why: 'not-found', reason: `there is no link ${link.slice(0, 200)}; ${hint}` };
     }
-    if (type !== 'release') return this.#applyPause(order);
+    if (type !== 'release') return this.#changePause(order);
     if (known.state === 'open') {
       const reason = `link ${link} is up and sends the messages that are bound to it, so there is nothing to release`;
       return { done: false, why: 'refused', reason };
@@ -113,8 +120,21 @@ export class LinkService {
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
 
+  async #changePause(order: LinkCommandRequest): Promise<LinkOutcome> {
+    const { log, work } = this.#node;
+    if (log.level < featureLevels.pausedLinks) return this.#applyPause(order);
+    const result = await work.proposeAndWait((admin) => admin.pauseLink(order.link, order.type === 'pause'));
+    if (typeof result !== 'number') {
+      const reason = 'the change was not committed in time and may still take effect: check the link and try again';
+      return { done: false, why: 'unknown', reason };
+    }
+    // The state replaces a pause from before the feature level. The link takes its new state at once.
+    this.#links.pauseInMemory(order.link, false);
+    return { done: true };
+  }
+
   #applyPause({ type, link }: LinkCommandRequest): LinkOutcome {
-    if (type !== 'release') this.#links.pause(link, type === 'pause');
+    if (type !== 'release') this.#links.pauseInMemory(link, type === 'pause');
     return { done: true };
   }
 }

@@ -29,14 +29,23 @@ export interface LinkView extends LinkDetails {
 export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
 
 export type LinkOutcome =
-  | { readonly done: true }
-  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
+  /** `warning`: the pause does not last. */
+  | { readonly done: true; readonly warning?: string }
+  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader' | 'unknown'; readonly reason: string };
 
-/** What this broker keeps for another one that can't be reached. */
+/** What this broker keeps for another one that can't be reached. `messages` includes those that are bound to links. */
 export interface RemoteBacklogView extends RemoteBacklog {
+  /**
+   * Messages of queues that are in transfer to the broker, or whose only consumers were there. They stay when the
+   * backlog is discarded. Absent: none.
+   */
+  readonly queueMessages?: number;
   /** When the oldest of the messages was sent, in milliseconds since the epoch; null: there are none. */
   readonly sinceMs: number | null;
 }
+
+export const forwardsNeedUpgrade =
+  'messages for linked brokers can be changed only when all nodes run version 0.6.0 or later: finish the upgrade first';
 
 /** The topics and patterns of a shared lane that its description names. */
 const namedTopicsMax = 3;
@@ -72,7 +81,7 @@ export function describeReplaced({ broker, messages, bytes }: RemoteBacklog): { 
 
 export type DiscardOutcome =
   | { readonly done: true; readonly messages: number }
-  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
+  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'outdated' | 'no-leader'; readonly reason: string };
 
 /** `topics`: the number of topics and patterns whose kept messages are on their way. */
 export type HandOverOutcome = { readonly done: true; readonly topics: number } | Extract<LinkOutcome, { done: false }>;

@@ -62,6 +62,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
+    pausedLinks: () => broker.replica.state.links.paused,
     separatesHosts: () => broker.replica.state.links.separatesHosts,
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {

@@ -49,6 +49,8 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
+  /** See `ReplicatedLinkState.paused`. */
+  readonly pausedLinks: () => ReadonlySet<string>;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
@@ -81,8 +83,10 @@ export class NodeLinks implements ConnectionPort {
   readonly #ports: NodeLinksPorts;
   readonly #logger: LinkLogger;
   #settings: ReadonlyMap<string, LinkSettings>;
-  /** Names of the links that operators have paused. Every member keeps them, so they survive a change of master. */
-  readonly #paused = new Set<string>();
+  /** The paused links of the replicated state that the open links know of. */
+  #paused: ReadonlySet<string> = new Set();
+  /** Below feature level 11, the state has no pauses. Every member keeps them here, until its process ends. */
+  readonly #pausedInMemory = new Set<string>();
   readonly #locator: MessageLocator;
   #links: BrokerLinks | null = null;
   /**
@@ -284,6 +288,7 @@ export class NodeLinks implements ConnectionPort {
     }
     if (this.#links === null && this.hasWork) this.#openLinks();
     if (this.#links === null) return;
+    this.#followPauses();
     this.#links.processTurn();
     for (const connection of this.#connections.values()) connection.flush();
     this.#logger.logChanges(this.#links);
@@ -308,11 +313,26 @@ export class NodeLinks implements ConnectionPort {
     this.#logger.reset();
   }
 
-  /** Pauses or resumes a link. Call it on every member, because any of them may become the master. */
-  pause(name: string, paused: boolean): void {
-    if (paused) this.#paused.add(name);
-    else this.#paused.delete(name);
-    this.#reportEvent(name, { type: paused ? 'pause' : 'resume' });
+  /** Pauses or resumes a link without the log. Call it on every member, because any of them may become the master. */
+  pauseInMemory(name: string, paused: boolean): void {
+    if (paused) this.#pausedInMemory.add(name);
+    else this.#pausedInMemory.delete(name);
+    this.#reportPause(name);
+  }
+
+  #followPauses(): void {
+    const [before, now] = [this.#paused, this.#ports.pausedLinks()];
+    if (before === now) return;
+    this.#paused = now;
+    for (const name of [...before, ...now]) if (before.has(name) !== now.has(name)) this.#reportPause(name);
+  }
+
+  #isPaused(name: string): boolean {
+    return this.#ports.pausedLinks().has(name) || this.#pausedInMemory.has(name);
+  }
+
+  #reportPause(name: string): void {
+    this.#reportEvent(name, { type: this.#isPaused(name) ? 'pause' : 'resume' });
   }
 
   /** See `MasterLinks.release`. */
@@ -392,7 +412,7 @@ export class NodeLinks implements ConnectionPort {
 
   #addLink(link: BrokerLink, links: BrokerLinks): void {
     links.add({ ...link, announcedRoutesMax: this.#ports.announcedRoutesMax ?? link.announcedRoutesMax });
-    if (this.#paused.has(link.name)) links.notify(link.name, { type: 'pause' });
+    if (this.#isPaused(link.name)) links.notify(link.name, { type: 'pause' });
   }
 
   #removeLink(name: string, links: BrokerLinks): void {

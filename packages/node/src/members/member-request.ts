@@ -1,9 +1,15 @@
 import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address, NodeId } from '@lockstep/kernel';
-import type { LogMemberStatus, MemberChangeResult, MembershipChange, ReplicatedLogStatus } from '@lockstep/raft-log';
+import type {
+  LogMemberStatus,
+  MemberChangeResult,
+  MembershipChange,
+  MembersView,
+  ReplicatedLogStatus,
+} from '@lockstep/raft-log';
 
 export type MembersChange =
-  /** Adds a member, or changes the address of an existing one, which keeps its role. */
+  /** Adds a member, or changes the address of a stopped one, which keeps its role. */
   | {
       readonly type: 'add';
       readonly id: NodeId;
@@ -48,6 +54,23 @@ export function membershipChange(
   if ((witness && !isWitness) || (standby && known.part !== 'standby'))
     return refusal(`node ${id} is already a member, and keeps its role: to give it another one, remove it first`);
   return { addresses: { [id]: text } };
+}
+
+/**
+ * Refuses to give a member another address while it answers. The others would lose their connections to it, and if the
+ * broker needs it for its majority, no master could undo the change. Null: the member is stopped.
+ */
+export function refuseMove(id: NodeId, { confirmed, members }: MembersView): Refusal | null {
+  if (!confirmed) {
+    const reason = `node ${id} is already a member, and no master can say whether it runs: try again when there is one`;
+    return { done: false, why: 'no-leader', reason };
+  }
+  const { alive, address = null } = members.find((member) => member.id === id) ?? {};
+  if (alive !== true) return null;
+  const where = address === null ? '' : `, at ${formatAddress(address)}`;
+  return refusal(
+    `node ${id} is already a member${where}, and it answers: choose another id for a new node, or stop node ${id} before you move it`,
+  );
 }
 
 /** Adds the witnesses that must leave with these members, because fewer than half of the voters may be witnesses. */

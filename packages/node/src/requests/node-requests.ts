@@ -1,4 +1,11 @@
-import type { ComparisonQuery, LossForecast, QueueStatus, SettingsRevision, StreamReading } from '@lockstep/core';
+import type {
+  ComparisonQuery,
+  LossForecast,
+  QueueContents,
+  QueueStatus,
+  SettingsRevision,
+  StreamReading,
+} from '@lockstep/core';
 import { arrayOf, either, exactly, isCount, isFlag, isNodeId, isNumber, isText, orNull } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { DiskMeasurement, LogMemberStatus } from '@lockstep/raft-log';
@@ -9,7 +16,7 @@ import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
-import type { Departures, Explanation, NodeClientsView } from '../explain/types.ts';
+import type { Departures, Explanation, MessageCopy, NodeClientsView } from '../explain/types.ts';
 import type {
   DiscardOutcome,
   HandOverOutcome,
@@ -56,6 +63,10 @@ export class NodeRequests extends RequestRouter {
   readonly changeQueue: MasterRequest<[admin.QueueStepRequest], admin.QueueAdminStep> = this.toMaster(
     valueAt('care', check.isQueueStepRequest),
     check.isQueueStep,
+  );
+  readonly measureQueue: MasterRequest<[admin.ContentsQuery], QueueContents> = this.toMaster(
+    valueAt('measureQueue', check.isContentsQuery),
+    check.isQueueContents,
   );
   readonly browseQueue: MasterRequest<[admin.PageQuery], admin.MessagesPage> = this.toMaster(
     valueAt('care.page', check.isPageQuery),
@@ -215,6 +226,11 @@ export class NodeRequests extends RequestRouter {
 
   readonly explain: MasterRequest<[subject: string], Explanation> = this.toMaster(
     valueAt('explain', isText),
+    check.isExplanation,
+  );
+  /** Explains the copy of a message that is in one queue. */
+  readonly explainCopy: MasterRequest<[MessageCopy], Explanation> = this.toMaster(
+    valueAt('explainCopy', check.isMessageCopy),
     check.isExplanation,
   );
   readonly clientsView: NodeRequest<[destination: string], NodeClientsView> = this.toNode(

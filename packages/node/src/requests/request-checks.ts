@@ -6,6 +6,7 @@ import { parseSelector, Selector } from '@lockstep/core';
 import type {
   ComparisonQuery,
   LossForecast,
+  QueueContents,
   QueueLoss,
   QueueStatus,
   SettingsRevision,
@@ -33,6 +34,7 @@ import type { DiskMeasurement } from '@lockstep/raft-log';
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
+import type { SettingsLoss } from '../admin/settings-loss.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
@@ -42,6 +44,7 @@ import type {
   Departures,
   Explanation,
   MasterWait,
+  MessageCopy,
   NodeClientsView,
   NodeSubscription,
   Reason,
@@ -85,6 +88,7 @@ export const isListQuery: JsonCheck<ListQuery> = withFields<ListQuery>({
   readsAll: orAbsent(isFlag),
   prefixes: orAbsent(isTexts),
   hosts: orAbsent(isTexts),
+  withEmptied: orAbsent(isFlag),
 });
 
 export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
@@ -141,6 +145,15 @@ export const isQueueStep: JsonCheck<admin.QueueAdminStep> = either(
     unknownQueue,
   }),
 );
+
+export const isContentsQuery: JsonCheck<admin.ContentsQuery> = withFields({ queue: isText, through: orNull(isCount) });
+export const isQueueContents: JsonCheck<QueueContents> = withFields({
+  through: isCount,
+  ready: isCount,
+  freedBytes: isCount,
+  held: isCount,
+  newer: isCount,
+});
 
 export const isPageQuery: JsonCheck<admin.PageQuery> = withFields({
   queue: isText,
@@ -238,6 +251,9 @@ export const isNewRevision: JsonCheck<admin.NewRevision> = withFields<admin.NewR
   addedHosts: orAbsent(isTexts),
   removedHosts: orAbsent(isTexts),
   keepsMessages: orAbsent(isFlag),
+  acceptedLoss: orAbsent(
+    withFields<SettingsLoss>({ destroyed: isCount, deadLettered: isCount, queues: orAbsent(isTexts) }),
+  ),
 });
 export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsCheck>({
   node: isNodeId,
@@ -332,6 +348,7 @@ export const isTopicDrop: JsonCheck<TopicDropView> = withSomeFields<TopicDropVie
 
 // Explanations
 
+export const isMessageCopy: JsonCheck<MessageCopy> = withFields({ position: isCount, queue: isText });
 export const isExplanation: JsonCheck<Explanation> = withSomeFields<Explanation>({
   summary: isText,
   reasons: arrayOf(withSomeFields<Reason>({ code: isName, text: isText })),

@@ -38,7 +38,8 @@ export interface SettingsFollower {
 /** The file in the data directory with the last revision that the node has applied. */
 export const settingsFileName = 'settings.json';
 
-const noSettings: SettingsRevision = { revision: 0, atMs: 0, author: '', changes: '', document: '{}' };
+/** Revision 0, which precedes the first change. */
+export const noSettings: SettingsRevision = { revision: 0, atMs: 0, author: '', changes: '', document: '{}' };
 const storeRetryMs = 5000;
 
 /** Returns the revision in the bytes of the file; null if it is damaged. */

@@ -125,6 +125,7 @@ class Bench {
   canOpen = true;
   hostOfBound: string | null = null;
   separatesHosts = false;
+  pausedLinks: ReadonlySet<string> = new Set();
   #isMaster = false;
 
   constructor(settings: readonly LinkSettings[]) {
@@ -146,6 +147,7 @@ class Bench {
       absentLinks: () => [{ name: 'absent' } as never],
       hasLinked: () => false,
       separatesHosts: () => this.separatesHosts,
+      pausedLinks: () => this.pausedLinks,
       hasSeries: () => false,
       hostOfBound: (name) => (name === 'lyon/hub' ? this.hostOfBound : null),
       dial: async () => {
@@ -299,13 +301,28 @@ t.test('a reload starts new links, ends removed links and keeps unchanged links'
   t.same(bench.calls, ['close'], 'a changed networkTtl restarts all links');
 });
 
-t.test('a paused link stays paused when another node becomes the master', async (t) => {
+t.test('the links follow the pauses of the replicated state', async (t) => {
+  const bench = new Bench([link('north'), link('south')]);
+  bench.turn(true);
+  t.same(bench.calls, ['add north', 'add south']);
+  bench.pausedLinks = new Set(['north']);
+  bench.turn(true);
+  t.same(bench.calls, ['north: pause']);
+  bench.pausedLinks = new Set(['south']);
+  bench.turn(true);
+  t.same(bench.calls, ['north: resume', 'south: pause']);
+  bench.turn(false);
+  bench.turn(true);
+  t.same(bench.calls, ['add north', 'add south', 'south: pause']);
+});
+
+t.test('a link that is paused in memory stays paused when another node becomes the master', async (t) => {
   const bench = new Bench([link('north')]);
-  bench.links.pause('north', true);
+  bench.links.pauseInMemory('north', true);
   bench.turn(true);
   t.same(bench.calls, ['add north', 'north: pause']);
   bench.turn(false);
-  bench.links.pause('north', false);
+  bench.links.pauseInMemory('north', false);
   bench.turn(true);
   t.same(bench.calls, ['add north']);
 });

@@ -61,6 +61,12 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: `{"care":{"order":{"type":"move","queue":"/queue/q","to":"/queue/r","selector":"n = 1","count":2},"cursor":${cursor}}}`,
     reply: '{"done":true,"messages":2,"next":null}',
   },
+  measureQueue: {
+    to: 'master',
+    args: [{ queue: '/queue/q', through: 900 }],
+    request: '{"measureQueue":{"queue":"/queue/q","through":900}}',
+    reply: '{"through":900,"ready":2,"freedBytes":80,"held":1,"newer":0}',
+  },
   browseQueue: {
     to: 'master',
     args: [{ queue: '/queue/q', from: 0, limit: 2, bodyBytes: 10 }],
@@ -208,6 +214,12 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: '{"explain":"/queue/q"}',
     reply:
       '{"subject":"/queue/q","kind":"queue","summary":"empty","reasons":[{"code":"empty","text":"no messages"}],"by":"b","confirmed":true}',
+  },
+  explainCopy: {
+    to: 'master',
+    args: [{ position: 7, queue: '/queue/q' }],
+    request: '{"explainCopy":{"position":7,"queue":"/queue/q"}}',
+    reply: '{"subject":"7","kind":"message","summary":"waits","reasons":[],"by":"b","confirmed":true}',
   },
   clientsView: {
     to: 'node',

@@ -116,7 +116,7 @@ export class Observer {
     const { scene, pass } = this.#controls;
     for (const isPaused of [true, false]) {
       for (const { services } of scene.brokers.flatMap((name) => scene.nodes(name)))
-        if (services.nodeLinks.settingsOf('link') !== undefined) services.nodeLinks.pause('link', isPaused);
+        if (services.nodeLinks.settingsOf('link') !== undefined) services.nodeLinks.pauseInMemory('link', isPaused);
       await pass(100);
     }
   }

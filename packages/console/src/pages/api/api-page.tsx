@@ -1,11 +1,13 @@
 import type { JSX } from 'preact';
 
+import type { Method } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
 import { Loaded } from '../../parts/loaded.tsx';
 import { isFound, Search } from '../../parts/search.tsx';
 import { ApiField, ApiFields } from './api-fields.tsx';
 import { typeText } from './open-api.ts';
 import type { ApiDescription, ApiOperation, ApiSchema } from './open-api.ts';
+import { TryRequest } from './try-request.tsx';
 
 /** The document changes only with the version of the program. */
 const everyMs = 3_600_000;
@@ -15,7 +17,7 @@ export function ApiPage(): JSX.Element {
   const resource = useResource<ApiDescription>('api/openapi.json', everyMs);
   const { value } = resource;
   const operations = Object.entries(value?.paths ?? {}).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, operation]) => ({ path, method: method.toUpperCase(), operation })),
+    Object.entries(methods).map(([method, operation]) => ({ path, method: method.toUpperCase() as Method, operation })),
   );
   const found = operations
     .filter(({ path, method, operation }) => isFound(method, path, operation.summary))
@@ -40,6 +42,7 @@ export function ApiPage(): JSX.Element {
               <b>{method}</b> <code>{path}</code> <span>{operation.summary}</span>
             </summary>
             <Operation operation={operation} named={value!.components.schemas} />
+            <TryRequest method={method} template={path} operation={operation} named={value!.components.schemas} />
           </details>
         ))}
       </div>

@@ -7,18 +7,29 @@ import { useResource } from '../../api/polled-resource.ts';
 import { bytesText, countText, numberText, timeText } from '../../format.ts';
 import { openDialog } from '../../parts/dialog.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
+import { confirmLoss } from '../../parts/loss-dialog.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 
-function askToDiscard({ broker, messages }: RemoteBacklogView): void {
-  openDialog({
-    title: `Delete what waits for broker ${broker}`,
-    text: `Use this only if the broker never comes back. ${countText(messages, 'message')} will be deleted, and its subscriptions here will end.`,
+const path = 'api/v1/backlogs';
+
+function askToDiscard({ broker }: RemoteBacklogView): void {
+  confirmLoss({
+    title: `Delete the topic messages for broker ${broker}`,
     action: 'Delete',
-    isDangerous: true,
-    carryOut: async () => {
-      await ask('DELETE', `api/v1/backlogs/${encodeURIComponent(broker)}`, {});
-      return `Nothing waits for broker ${broker} any more.`;
+    measure: async () => {
+      const { value } = await ask<readonly RemoteBacklogView[]>('GET', path);
+      return value.find((one) => one.broker === broker)?.messages ?? 0;
+    },
+    describe: (messages) =>
+      `Use this only if the broker never comes back. ${countText(messages, 'message')} of topics will be deleted, and its subscriptions here will end. The messages of queues stay.`,
+    carryOut: async (seen, isLimit) => {
+      const limit = isLimit ? `?messages=${seen}` : '';
+      const { value } = await ask<{ readonly messages: number }>(
+        'DELETE',
+        `${path}/${encodeURIComponent(broker)}${limit}`,
+      );
+      return `${countText(value.messages, 'message')} for broker ${broker} deleted.`;
     },
   });
 }
@@ -29,7 +40,7 @@ function askToHandOver({ broker }: RemoteBacklogView): void {
     text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones. Other messages stay here.',
     action: 'Hand over',
     carryOut: async () => {
-      await ask('POST', `api/v1/backlogs/${encodeURIComponent(broker)}/hand-over`, {});
+      await ask('POST', `${path}/${encodeURIComponent(broker)}/hand-over`, {});
       return `Broker ${broker} now gets the messages that it wants.`;
     },
   });
@@ -37,9 +48,27 @@ function askToHandOver({ broker }: RemoteBacklogView): void {
 
 const columns: readonly Column<RemoteBacklogView>[] = [
   { key: 'broker', title: 'Broker', value: ({ broker }) => broker, cell: ({ broker }) => <b>{broker}</b> },
-  { key: 'messages', title: 'Messages', isNumber: true, cell: ({ messages }) => numberText(messages) },
-  { key: 'size', title: 'Size', isNumber: true, isMinor: true, cell: ({ bytes }) => bytesText(bytes) },
-  { key: 'since', title: 'Since', cell: ({ sinceMs }) => (sinceMs === null ? '–' : timeText(sinceMs)) },
+  {
+    key: 'messages',
+    title: 'Messages',
+    isNumber: true,
+    cell: ({ messages, queueMessages = 0 }) => numberText(messages + queueMessages),
+  },
+  {
+    key: 'ofQueues',
+    title: 'Of queues',
+    isNumber: true,
+    isMinor: true,
+    cell: ({ queueMessages = 0 }) => numberText(queueMessages),
+  },
+  {
+    key: 'ofTopics',
+    title: 'Of topics',
+    isNumber: true,
+    isMinor: true,
+    cell: ({ messages, bytes }) => `${numberText(messages)} (${bytesText(bytes)})`,
+  },
+  { key: 'since', title: 'Oldest of topics', cell: ({ sinceMs }) => (sinceMs === null ? '–' : timeText(sinceMs)) },
   {
     key: 'actions',
     title: 'Actions',
@@ -52,9 +81,11 @@ const columns: readonly Column<RemoteBacklogView>[] = [
             Hand over…
           </button>
         )}
-        <button type="button" class="danger" onClick={() => askToDiscard(backlog)}>
-          Delete…
-        </button>
+        {backlog.messages + backlog.durableSubscriptions > 0 && (
+          <button type="button" class="danger" onClick={() => askToDiscard(backlog)}>
+            Delete…
+          </button>
+        )}
       </div>
     ),
   },
@@ -62,7 +93,7 @@ const columns: readonly Column<RemoteBacklogView>[] = [
 
 /** Shows the messages that wait for brokers that can't be reached; nothing if there are none. */
 export function BacklogTable(): JSX.Element {
-  const resource = useResource<readonly RemoteBacklogView[]>('api/v1/backlogs', 5000);
+  const resource = useResource<readonly RemoteBacklogView[]>(path, 5000);
   return (
     <Loaded resource={resource} what="the messages that wait for other brokers">
       {(value) =>

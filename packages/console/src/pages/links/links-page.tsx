@@ -10,6 +10,7 @@ import { Count } from '../../parts/count.tsx';
 import { openDialog } from '../../parts/dialog.tsx';
 import type { DialogOptions } from '../../parts/dialog.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
+import { notify } from '../../parts/notices.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { brokerStatus } from '../../standing.ts';
@@ -23,7 +24,7 @@ type Work = 'pause' | 'resume' | 'release';
 const works: Readonly<Record<Work, (link: LinkView) => Omit<DialogOptions, 'carryOut'> & { readonly done: string }>> = {
   pause: ({ name }) => ({
     title: `Pause link ${name}`,
-    text: 'No messages pass until you resume the link. Messages for the other broker wait here.',
+    text: 'No messages pass until you resume the link. Messages of queues wait here, and so do topic messages for durable subscriptions. Other subscribers beyond the link can miss messages, as when it is down: non-persistent topic messages for them are dropped.',
     action: 'Pause',
     done: `Link ${name} is paused.`,
   }),
@@ -47,7 +48,12 @@ function askFor(work: Work, link: LinkView): void {
   openDialog({
     ...options,
     carryOut: async () => {
-      await ask('POST', `api/v1/links/${encodeURIComponent(link.name)}/${work}`, {});
+      const { value } = await ask<{ readonly warning?: string }>(
+        'POST',
+        `api/v1/links/${encodeURIComponent(link.name)}/${work}`,
+        {},
+      );
+      if (value.warning !== undefined) notify(`Warning: ${value.warning}`);
       return done;
     },
   });

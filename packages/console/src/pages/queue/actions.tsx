@@ -1,21 +1,29 @@
-import type { MessageView, QueueAdminResult, QueueAdminView } from '@lockstep/admin/types';
+import type { MessageView, QueueAdminResult, QueueAdminView, QueueContents } from '@lockstep/admin/types';
 import { isDurableQueue } from '@lockstep/kernel';
 
 import { ask } from '../../api/ask.ts';
 import type { Method } from '../../api/ask.ts';
-import { countText, numberText } from '../../format.ts';
+import { bytesText, countText, numberText } from '../../format.ts';
 import { openDialog } from '../../parts/dialog.tsx';
 import { Field, fieldText } from '../../parts/field.tsx';
+import { confirmLoss } from '../../parts/loss-dialog.tsx';
 import { notify } from '../../parts/notices.tsx';
 import { go } from '../../route.ts';
 import { hasHosts } from '../../virtual-host.ts';
 import { refreshAll } from '../../api/polled-resource.ts';
 
-/** Sends the request, shows its warning, and returns the number of affected messages. */
+type Done = Extract<QueueAdminResult, { done: true }>;
+
+/** Sends the request, and shows its warning. */
+async function request(method: Method, path: string, body: object = {}): Promise<Done> {
+  const { value } = await ask<Done>(method, path, body);
+  if (value.warning !== undefined) notify(`Warning: ${value.warning}`);
+  return value;
+}
+
+/** Like `request`, and returns the number of affected messages. */
 async function order(method: Method, path: string, body: object = {}): Promise<number> {
-  const { value } = await ask<QueueAdminResult>(method, path, body);
-  if (value.done && value.warning !== undefined) notify(`Warning: ${value.warning}`);
-  return value.messages;
+  return (await request(method, path, body)).messages;
 }
 
 export function queuePath(queue: string): string {
@@ -67,22 +75,36 @@ export function confirmDeleteMessage(queue: string, { id }: MessageView): void {
   });
 }
 
-export function confirmPurge({ name, ready, unsettled }: QueueAdminView): void {
-  const kept = unsettled === 0 ? '' : ` Unacknowledged messages stay: ${numberText(unsettled)}.`;
-  openDialog({
+type Contents = Omit<QueueContents, 'newer'>;
+
+async function readContents(queue: string): Promise<Contents> {
+  return (await ask<Contents>('GET', `${queuePath(queue)}/contents`)).value;
+}
+
+function describePurge({ ready, freedBytes, held }: Contents): string {
+  const kept = held === 0 ? '' : ` Unacknowledged messages stay: ${numberText(held)}.`;
+  const lost = `${countText(ready, 'message')} will be deleted. This cannot be undone.`;
+  return `${lost} It frees ${bytesText(freedBytes)}.${kept} Messages that arrive from now on stay.`;
+}
+
+export function confirmPurge({ name }: QueueAdminView): void {
+  confirmLoss({
     title: `Purge ${name}`,
-    text: `${countText(ready, 'message')} will be deleted. This cannot be undone.${kept}`,
     action: 'Purge',
-    isDangerous: true,
-    carryOut: async () =>
-      `${countText(await order('DELETE', `${queuePath(name)}/messages`), 'message')} purged from ${name}.`,
+    measure: () => readContents(name),
+    describe: describePurge,
+    carryOut: async ({ through, ready }, isLimit) => {
+      const limit = isLimit ? `?through=${through}&messages=${ready}` : '';
+      const purged = await order('DELETE', `${queuePath(name)}/messages${limit}`);
+      return `${countText(purged, 'message')} purged from ${name}.`;
+    },
   });
 }
 
 export function confirmMove({ name }: QueueAdminView): void {
   openDialog({
     title: `Move messages of ${name}`,
-    text: 'Messages keep their id, order, priority and headers. Unacknowledged messages stay here.',
+    text: 'Messages keep their id, order, priority and headers. Unacknowledged messages stay here. The limits of the target apply, and can displace its messages.',
     action: 'Move',
     fields: (
       <>
@@ -145,25 +167,47 @@ async function countReaders(stream: string): Promise<number> {
   return page?.value.items.filter(({ destination }) => destination === stream).length ?? 0;
 }
 
-export async function confirmDelete({ name, depth, consumers, stream }: QueueAdminView): Promise<void> {
-  const readers = stream === undefined ? 0 : await countReaders(name);
-  const read = readers === 0 ? '' : ` It has ${countText(readers, 'reader')}.`;
-  const isSubscription = isDurableQueue(name);
-  const lost =
-    depth === 0 ? 'It is empty.' : `${countText(depth, 'message')} will be deleted with it. This cannot be undone.`;
-  const held =
+/** A queue just before its deletion. */
+type Deletion = Contents & Pick<QueueAdminView, 'name' | 'consumers' | 'topic'> & { readonly readers: number };
+
+async function measureDeletion(name: string): Promise<Deletion> {
+  const [contents, { value }] = await Promise.all([readContents(name), ask<QueueAdminView>('GET', queuePath(name))]);
+  const { consumers, topic, stream } = value;
+  return { ...contents, name, consumers, topic, readers: stream === undefined ? 0 : await countReaders(name) };
+}
+
+function describeDeletion({ name, ready, held, consumers, topic, readers }: Deletion): string {
+  const messages = countText(ready + held, 'message');
+  const lost = ready + held === 0 ? 'It is empty.' : `${messages} will be deleted with it. This cannot be undone.`;
+  if (topic !== null && consumers > 0) {
+    const kept = `A consumer is connected, so ${name} is not deleted, and goes on collecting ${topic}. To end it, stop its consumers first.`;
+    return `${kept} Only its ${messages} will be deleted, also unacknowledged ones. This cannot be undone.`;
+  }
+  const consumed =
     consumers === 0
       ? ''
       : ` It has ${countText(consumers, 'consumer')}, whose unacknowledged messages are deleted, too.`;
-  const after = isSubscription ? ' The durable subscription ends.' : ' The next SEND or SUBSCRIBE creates it again.';
-  openDialog({
+  const read = readers === 0 ? '' : ` It has ${countText(readers, 'reader')}.`;
+  const after = isDurableQueue(name)
+    ? ' The durable subscription ends.'
+    : ' The next SEND or SUBSCRIBE creates it again.';
+  return lost + consumed + read + after;
+}
+
+export function confirmDelete({ name }: QueueAdminView): void {
+  confirmLoss({
     title: `Delete ${name}`,
-    text: lost + held + read + after,
     action: 'Delete',
-    isDangerous: true,
-    carryOut: async () => {
-      await order('DELETE', `${queuePath(name)}${consumers + readers === 0 ? '' : '?force=true'}`);
-      go(isSubscription ? '/subscriptions' : '/queues');
+    measure: () => measureDeletion(name),
+    describe: describeDeletion,
+    carryOut: async ({ through, ready, held, consumers, readers }, isLimit) => {
+      const limit = isLimit ? `&through=${through}&messages=${ready + held}` : '';
+      const { messages, remains } = await request(
+        'DELETE',
+        `${queuePath(name)}?force=${consumers + readers > 0}${limit}`,
+      );
+      if (remains === true) return `${countText(messages, 'message')} of ${name} deleted. It still exists.`;
+      go(isDurableQueue(name) ? '/subscriptions' : '/queues');
       return `${name} is deleted.`;
     },
   });

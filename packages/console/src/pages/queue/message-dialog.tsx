@@ -53,7 +53,7 @@ export function MessageDialog({ queue, message: listed, mayManage, onClose }: Me
           Close
         </button>
       </div>
-      <Explain subject={message.id} />
+      <Explain subject={message.id} queue={queue} />
       {message.deadLetter?.error !== undefined && (
         <>
           <h3>Error that the consumer reported</h3>

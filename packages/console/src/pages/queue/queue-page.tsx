@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { QueueAdminView, QueueSample } from '@lockstep/admin/types';
-import { isDefaultDeadLetterQueue, resemblesDeadLetterQueue } from '@lockstep/kernel';
+import { isDefaultDeadLetterQueue, isNamedQueue, resemblesDeadLetterQueue } from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';
@@ -61,6 +61,7 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
   const { value, atMs } = known;
   const may = useActions(queue);
   const isStream = value?.stream !== undefined;
+  const isUnknown = known.error?.status === 404;
   // Operators open the page of a dead letter queue to see the errors of its messages.
   const hasDeadLetters = isDefaultDeadLetterQueue(queue) || resemblesDeadLetterQueue(queue);
   const messages = may.includes('read') && (
@@ -74,6 +75,11 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
         {value?.paused === true && <span class="tag warn">paused</span>}
         <HostTag />
         {value !== null && <Actions queue={value} may={may} />}
+        {isUnknown && isNamedQueue(queue) && may.includes('write') && (
+          <button type="button" class="last" onClick={() => publish(queue)}>
+            Send…
+          </button>
+        )}
       </div>
       <Explain subject={queue} isConsumed={(value?.consumedPerSecond ?? 0) > 0} />
       <Loaded resource={known} what="the queue">
@@ -135,7 +141,7 @@ function Actions({
         </>
       )}
       {may.includes('end') && (
-        <button type="button" class="danger" onClick={() => void confirmDelete(queue)}>
+        <button type="button" class="danger" onClick={() => confirmDelete(queue)}>
           Delete…
         </button>
       )}

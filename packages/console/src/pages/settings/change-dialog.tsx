@@ -8,6 +8,7 @@ import { refreshAll } from '../../api/polled-resource.ts';
 import { refreshHosts, refreshSession } from '../../console-session.ts';
 import { listText } from '../../format.ts';
 import { ActionDialog, showDialog } from '../../parts/dialog.tsx';
+import { acceptsGrowth, GrowingLoss, isOutdated } from '../../parts/growing-loss.tsx';
 import { notify } from '../../parts/notices.tsx';
 import { Sentence } from '../../parts/sentence.tsx';
 import { Harm, PolicyChangeList, ReviewGroup } from './effect-details.tsx';
@@ -19,8 +20,10 @@ export interface ChangeOptions {
   readonly isDangerous?: boolean;
   /** The revision that the user sees. */
   readonly revision: number;
-  /** Named form controls. Without them, the effect is shown at once. */
+  /** Named form controls. */
   readonly fields?: ComponentChildren;
+  /** Whether the change needs no input, so that its effect is shown at once. Default: it has no `fields`. */
+  readonly isComplete?: boolean;
   /** Default: the route for one entry. */
   readonly path?: string;
   readonly bodyOf: (fields: FormData) => object | Promise<object>;
@@ -39,20 +42,10 @@ export function openChange(options: ChangeOptions): void {
   showDialog(<ChangeDialog key={options.title} {...options} />);
 }
 
-function ChangeDialog(options: ChangeOptions): JSX.Element {
-  const { title, action, isDangerous = false, fields, path = entriesPath, bodyOf } = options;
-  const [review, setReview] = useState<{ readonly body: string; readonly result: ChangeResult } | null>(null);
+/** Sends the requests of one dialog, and collects the changes that others have made since `seenRevision`. */
+function useChangeRequests(path: string, seenRevision: number) {
   const [conflict, setConflict] = useState<Conflict | null>(null);
-  const baseRevision = useRef(options.revision);
-  /** The aliases of the default host that the user has chosen to add. */
-  const aliases = useRef<readonly string[]>([]);
-  const inside = useRef<HTMLDivElement>(null);
-  useEffect(() => void (fields === undefined && inside.current?.closest('form')?.requestSubmit()), [fields]);
-  useEffect(() => {
-    // A long review must be read from its beginning.
-    if (review !== null) inside.current?.querySelector('[aria-live]')?.scrollIntoView({ block: 'start' });
-  }, [review]);
-
+  const baseRevision = useRef(seenRevision);
   /** Returns null after a conflict. The user's change is then based on the newer revision, and needs a new review. */
   const send = async (body: object, dryRun: boolean): Promise<ChangeResult | null> => {
     try {
@@ -67,22 +60,48 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
       return null;
     }
   };
-  const carryOut = async (form: FormData): Promise<string | null> => {
-    const body = { ...(await bodyOf(form)), ...(aliases.current.length > 0 && { aliases: aliases.current }) };
-    const consent = { allowOpen: form.has('allowOpen'), force: form.has('force') };
-    const made = review?.body === JSON.stringify(body) ? await send({ ...body, ...consent }, false) : null;
-    if (made !== null) {
-      for (const warning of made.warnings)
-        if (!review?.result.warnings.includes(warning)) notify(`Warning: ${warning}`);
-      void refreshSession();
-      void refreshHosts();
-      return describeResult(made);
-    }
+  return { send, conflict };
+}
+
+function ChangeDialog(options: ChangeOptions): JSX.Element {
+  const { title, action, isDangerous = false, fields, path = entriesPath, bodyOf } = options;
+  const [review, setReview] = useState<{ readonly body: string; readonly result: ChangeResult } | null>(null);
+  const { send, conflict } = useChangeRequests(path, options.revision);
+  const [hasGrown, setGrown] = useState(false);
+  /** The aliases of the default host that the user has chosen to add. */
+  const aliases = useRef<readonly string[]>([]);
+  const inside = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    // A long review must be read from its beginning.
+    if (review !== null) inside.current?.querySelector('[aria-live]')?.scrollIntoView({ block: 'start' });
+  }, [review]);
+
+  const readBody = async (form: FormData): Promise<object> => ({
+    ...(await bodyOf(form)),
+    ...(aliases.current.length > 0 && { aliases: aliases.current }),
+  });
+  const show = async (form: FormData): Promise<void> => {
     setReview(null);
-    let result: ChangeResult | null = null;
-    while (result === null) result = await send({ ...body, allowOpen: true }, true);
-    setReview({ body: JSON.stringify(body), result });
-    return null;
+    const body = await readBody(form);
+    const result = await send({ ...body, allowOpen: true }, true);
+    return result === null ? show(form) : setReview({ body: JSON.stringify(body), result });
+  };
+  /** Returns null if the change needs a new review. */
+  const change = async (form: FormData): Promise<ChangeResult | null> => {
+    const body = await readBody(form);
+    if (review?.body !== JSON.stringify(body)) return null;
+    const consent = { allowOpen: form.has('allowOpen'), force: form.has('force') };
+    const limit = acceptsGrowth(form) ? {} : { acceptedLoss: review.result.loss };
+    return send({ ...body, ...consent, ...limit }, false).catch((error: unknown) => {
+      if (!isOutdated(error)) throw error;
+      setGrown(true);
+      return null;
+    });
+  };
+  const carryOut = async (form: FormData): Promise<string | null> => {
+    const made = await change(form);
+    if (made === null) await show(form);
+    return made && reportChange(made, review!.result);
   };
   const keepAliases = (sent: readonly string[]): void => {
     aliases.current = [...aliases.current, ...sent];
@@ -91,7 +110,8 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
   return (
     <ActionDialog
       title={title}
-      action={review === null ? 'Show the effect' : action}
+      action={action}
+      preview={{ show, isShown: review !== null, isAutomatic: options.isComplete ?? fields === undefined }}
       isDangerous={review !== null && (isDangerous || isHarmful(review.result.effect))}
       carryOut={carryOut}
       fields={
@@ -99,6 +119,7 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
           {fields}
           <div aria-live="polite">
             {conflict !== null && <ConflictNote {...conflict} />}
+            {review !== null && hasGrown && <GrowingLoss />}
             {review !== null && <Review {...review.result} onKeep={path === entriesPath ? keepAliases : null} />}
           </div>
           {review !== null && <Consents {...review.result} />}
@@ -106,6 +127,14 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
       }
     />
   );
+}
+
+/** Shows the warnings that the review lacked, and returns the text about the result. */
+function reportChange(made: ChangeResult, reviewed: ChangeResult): string {
+  for (const warning of made.warnings) if (!reviewed.warnings.includes(warning)) notify(`Warning: ${warning}`);
+  void refreshSession();
+  void refreshHosts();
+  return describeResult(made);
 }
 
 function describeResult({ changed, revision, pending, overrides }: ChangeResult): string {

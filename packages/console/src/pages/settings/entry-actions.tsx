@@ -1,18 +1,31 @@
 import type { JSX } from 'preact';
 
+import { defaultHost } from '@lockstep/kernel';
+
 import { openChange } from './change-dialog.tsx';
+
+/** Identifies an entry in a change of the settings. */
+export interface EntryId {
+  readonly section: string;
+  readonly name: string;
+  readonly host?: string | undefined;
+}
+
+/** Several hosts can have an entry with the same name, so all but the default host are named. */
+export function describeEntry({ name, host = defaultHost }: EntryId): string {
+  return host === defaultHost ? name : `${name} (host ${host})`;
+}
 
 interface EntryActionsProps {
   readonly noun: string;
-  /** Identifies the entry in a change of the settings. */
-  readonly entry: { readonly section: string; readonly name: string; readonly host?: string | undefined };
+  readonly entry: EntryId;
   readonly revision: number;
   readonly onEdit: () => void;
 }
 
 /** The buttons that edit and remove an entry of the settings. */
 export function EntryActions({ noun, entry, revision, onEdit }: EntryActionsProps): JSX.Element {
-  const { name } = entry;
+  const name = describeEntry(entry);
   const remove = (): void =>
     openChange({
       title: `Remove the ${noun} ${name}`,

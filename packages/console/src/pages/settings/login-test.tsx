@@ -27,6 +27,7 @@ function LoginTestDialog(): JSX.Element {
       title="Test a login"
       text="This node checks the login as it does for a client. A wrong password counts towards the lockout of a directory."
       action="Test"
+      changesNothing
       carryOut={carryOut}
       fields={
         <div onInput={() => setResult(null)}>

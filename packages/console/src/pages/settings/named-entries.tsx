@@ -8,7 +8,7 @@ import { currentHost } from '../../virtual-host.ts';
 import { openChange } from './change-dialog.tsx';
 import { changedValues, entriesOfDocument, InFile, KeyField, useKeys, useSettings } from './entries.tsx';
 import type { ShownEntry } from './entries.tsx';
-import { EntryActions } from './entry-actions.tsx';
+import { describeEntry, EntryActions } from './entry-actions.tsx';
 
 /** A list of the settings whose entries have names. */
 export interface NamedList {
@@ -45,7 +45,7 @@ function Buttons({ list, name }: EntryButtonsProps): JSX.Element | null {
   const { revision } = settings;
   const edit = (): void =>
     openChange({
-      title: name === null ? list.add : `Edit the ${noun} ${name}`,
+      title: name === null ? list.add : `Edit the ${noun} ${describeEntry({ section, name, host })}`,
       action: 'Save',
       revision,
       fields: (

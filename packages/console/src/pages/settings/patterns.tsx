@@ -2,12 +2,15 @@ import type { JSX } from 'preact';
 
 import type { SettingsView } from '@lockstep/admin/types';
 
+import { defaultHost } from '@lockstep/kernel';
+
 import { Field, fieldText } from '../../parts/field.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
 import { isFound, Search } from '../../parts/search.tsx';
 import { Sentence } from '../../parts/sentence.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
+import { currentHost, hasHosts } from '../../virtual-host.ts';
 import { openChange } from './change-dialog.tsx';
 import {
   changedValues,
@@ -20,7 +23,8 @@ import {
   valueText,
 } from './entries.tsx';
 import type { Keys, ShownEntry } from './entries.tsx';
-import { EntryActions } from './entry-actions.tsx';
+import { describeEntry, EntryActions } from './entry-actions.tsx';
+import type { EntryId } from './entry-actions.tsx';
 
 /** A list of the settings in which the first entry that matches a destination applies. */
 interface PatternList {
@@ -116,7 +120,7 @@ function Entries({
   const entries = entriesOfDocument(settings, list.section);
   const seen = new Set<unknown>();
   const rows = (entries ?? []).map(({ match, ...values }, index): Row => {
-    const id = JSON.stringify([values['host'], match]);
+    const id = JSON.stringify([valueText(values['host'] ?? defaultHost), match]);
     const isRepeated = seen.has(id);
     seen.add(id);
     return { match: String(match), values, index, isRepeated };
@@ -163,7 +167,7 @@ function Values({ values }: Pick<Row, 'values'>): JSX.Element {
 function RowActions({ editable, row }: { readonly editable: Editable; readonly row: Row }): JSX.Element {
   if (row.isRepeated) return <span class="warn">never applies</span>;
   const { list, settings } = editable;
-  const entry = { section: list.section, name: row.match, ...hostOfRow(row) };
+  const entry = identify(list, row);
   return (
     <EntryActions noun={list.noun} entry={entry} revision={settings.revision} onEdit={() => openEntry(editable, row)} />
   );
@@ -173,12 +177,15 @@ function RowActions({ editable, row }: { readonly editable: Editable; readonly r
 function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
   const count = entriesOfDocument(settings, list.section)?.length ?? 0;
   const values = row?.values ?? {};
+  const initial = row?.values ?? (currentHost === defaultHost ? {} : { host: currentHost });
   const place = row === null ? '' : String(row.index + 1);
   const all = Object.keys(keys);
-  const shown = new Set([...Object.keys(values), ...(list.commonKeys ?? all)].filter((key) => key in keys));
+  const shown = new Set(
+    [...(hasHosts() ? ['host'] : []), ...Object.keys(values), ...(list.commonKeys ?? all)].filter((key) => key in keys),
+  );
   const folded = all.filter((key) => !shown.has(key));
   const fieldOf = (key: string): JSX.Element => (
-    <KeyField key={key} name={key} schema={keys[key]!} value={values[key]} />
+    <KeyField key={key} name={key} schema={keys[key]!} value={initial[key]} />
   );
   const placeField = (
     <Field label="Number in the list" hint="If this is empty, a new entry goes before the first one that covers it.">
@@ -186,7 +193,7 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
     </Field>
   );
   openChange({
-    title: row === null ? `Add a ${list.noun}` : `Edit the ${list.noun} ${row.match}`,
+    title: row === null ? `Add a ${list.noun}` : `Edit the ${list.noun} ${describeEntry(identify(list, row))}`,
     action: 'Save',
     revision: settings.revision,
     fields: (
@@ -214,9 +221,7 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
       </>
     ),
     bodyOf: (fields) => ({
-      section: list.section,
-      name: row?.match ?? fieldText(fields, 'match'),
-      ...hostOfRow(row),
+      ...(row === null ? { section: list.section, name: fieldText(fields, 'match') } : identify(list, row)),
       action: row === null ? 'add' : 'change',
       values: changedValues(fields, keys, values),
       ...(['', place].includes(fieldText(fields, 'place')) ? {} : { position: Number(fieldText(fields, 'place')) - 1 }),
@@ -225,6 +230,6 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
 }
 
 /** The pattern and the virtual host together identify an entry. */
-function hostOfRow(row: Row | null): { readonly host?: string } {
-  return row?.values['host'] === undefined ? {} : { host: valueText(row.values['host']) };
+function identify({ section }: PatternList, { match, values }: Row): EntryId {
+  return { section, name: match, host: valueText(values['host'] ?? defaultHost) };
 }

@@ -6,20 +6,51 @@ import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
 import { timeText } from '../../format.ts';
 import { Loaded } from '../../parts/loaded.tsx';
+import { notify } from '../../parts/notices.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { openChange } from './change-dialog.tsx';
+import { entriesOfDocument } from './entries.tsx';
 
-function confirmRestore(revision: number, latest: number): void {
+/** The state before the first change, which the history does not list. */
+const beginning: SettingsHistoryItem = { revision: 0, atMs: 0, author: null, changes: ['The broker has no settings.'] };
+
+/** Returns the settings of a revision, and the same with the present password of each user who still exists. */
+async function readRevision(revision: number): Promise<{ readonly exact: object; readonly keepingPasswords: object }> {
+  const read = async (query: string): Promise<SettingsView> =>
+    (await ask<SettingsView>('GET', `api/v1/settings${query}`)).value;
+  const [earlier, latest] = await Promise.all([read(`?revision=${revision}`), read('')]);
+  const present = new Map(entriesOfDocument(latest, 'users')?.map(({ name, password }) => [name, password]));
+  const users = entriesOfDocument(earlier, 'users')?.map((user) =>
+    present.has(user['name']) ? { ...user, password: present.get(user['name']) } : user,
+  );
+  return { exact: earlier.document, keepingPasswords: { ...earlier.document, ...(users && { users }) } };
+}
+
+/** A password may have been replaced because others know it, so it returns only if the user asks for that. */
+async function confirmRestore(revision: number, latest: number): Promise<void> {
+  const found = await readRevision(revision).catch((error: Error) => notify(`Failed: ${error.message}`));
+  if (found === undefined) return;
+  const hasOtherPasswords = JSON.stringify(found.exact) !== JSON.stringify(found.keepingPasswords);
   openChange({
     title: `Go back to revision ${revision}`,
     action: 'Restore',
     isDangerous: true,
     revision: latest,
     path: 'api/v1/settings',
-    bodyOf: async () => ({
-      document: (await ask<SettingsView>('GET', `api/v1/settings?revision=${revision}`)).value.document,
-    }),
+    isComplete: true,
+    fields: hasOtherPasswords && (
+      <>
+        <p>Passwords have changed since this revision. The users keep their present ones.</p>
+        <label class="check">
+          <input name="passwords" type="checkbox" /> Restore the earlier passwords instead, which then log in again
+        </label>
+      </>
+    ),
+    bodyOf: async (fields) => {
+      const { exact, keepingPasswords } = await readRevision(revision);
+      return { document: fields.has('passwords') ? exact : keepingPasswords };
+    },
   });
 }
 
@@ -29,12 +60,13 @@ function columnsFor(latest: number): readonly Column<SettingsHistoryItem>[] {
     {
       key: 'made',
       title: 'Made',
-      cell: ({ atMs, author }) => (
-        <>
-          {timeText(atMs)}
-          <div class="quiet">{author === null ? 'without a login' : `by ${author}`}</div>
-        </>
-      ),
+      cell: ({ revision, atMs, author }) =>
+        revision > 0 && (
+          <>
+            {timeText(atMs)}
+            <div class="quiet">{author === null ? 'without a login' : `by ${author}`}</div>
+          </>
+        ),
     },
     {
       key: 'changes',
@@ -56,7 +88,11 @@ function columnsFor(latest: number): readonly Column<SettingsHistoryItem>[] {
         revision === latest ? (
           <span class="good">in force</span>
         ) : (
-          <button type="button" aria-label={`Restore… ${revision}`} onClick={() => confirmRestore(revision, latest)}>
+          <button
+            type="button"
+            aria-label={`Restore… ${revision}`}
+            onClick={() => void confirmRestore(revision, latest)}
+          >
             Restore…
           </button>
         ),
@@ -78,7 +114,7 @@ export function Revisions(): JSX.Element {
             <Table
               label="Revisions"
               columns={columnsFor(items[0]?.revision ?? 0)}
-              items={items}
+              items={items.at(-1)?.revision === 1 ? [...items, beginning] : items}
               idOf={({ revision }) => String(revision)}
               none="There are no revisions yet. Each change of users, permissions or policies makes one."
             />

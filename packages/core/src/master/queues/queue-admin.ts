@@ -1,6 +1,11 @@
 import { defaultHost } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
-import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../../model/commands/queue-admin.ts';
+import type { LogPosition, Steps } from '@lockstep/kernel';
+import {
+  pauseLinkCommand,
+  writeForgetQueue,
+  writeMoveMessages,
+  writePauseQueue,
+} from '../../model/commands/queue-admin.ts';
 import type { HolderDetails } from '../../model/status.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeSettleHead } from '../../model/commands/encoder.ts';
@@ -43,6 +48,19 @@ export interface ProposedAdminWork {
   readonly through: LogPosition | 0;
 }
 
+/** The messages of a queue up to a position of the log: what a purge or a deletion would destroy. */
+export interface QueueContents {
+  readonly through: number;
+  /** The messages that no consumer holds. */
+  readonly ready: number;
+  /** The size of the `ready` messages, without those whose record another queue still needs. */
+  readonly freedBytes: number;
+  /** The messages that consumers hold. */
+  readonly held: number;
+  /** The messages that have entered the queue after `through`. */
+  readonly newer: number;
+}
+
 /** A message in its queue, for display. */
 export interface BrowsedMessage extends MessageReference {
   readonly size: number;
@@ -53,6 +71,8 @@ export interface BrowsedMessage extends MessageReference {
   /** When a delayed message is due; absent: it is due. */
   readonly dueMs?: number;
 }
+
+const measuredPerStep = 256;
 
 /**
  * Carries out operators' commands on the master: it finds, deletes and moves messages, pauses and deletes queues, and
@@ -90,6 +110,29 @@ export class QueueAdmin {
       if (isSelected && !late.has(position)) positions.push(position);
     }
     return { positions, next: null };
+  }
+
+  /** Counts the messages of the queue. A message whose settlement is in flight has already left. */
+  *measure(queue: string, through: number): Steps<QueueContents> {
+    const { state, dispatcher } = this.#context;
+    const contents = { through, ready: 0, freedBytes: 0, held: 0, newer: 0 };
+    const list = state.queues.get(queue)?.list;
+    if (list === undefined) return contents;
+    const late = this.findLateArrivals(queue, through);
+    for (let from = 0, seen = 1; list.findFrom(from) && list.position <= through; seen++) {
+      const { position, size } = list;
+      const holder = dispatcher.findHolder(list).state;
+      from = position + 1;
+      if (late.has(position)) contents.newer++;
+      else if (holder === 'held') contents.held++;
+      else if (holder !== 'settling') {
+        contents.ready++;
+        if (state.messages.countHolders(position) === 1) contents.freedBytes += size;
+      }
+      if (seen % measuredPerStep === 0) yield measuredPerStep;
+    }
+    contents.newer += list.countFrom(through + 1);
+    return contents;
   }
 
   /**
@@ -257,6 +300,12 @@ export class QueueAdmin {
   /** Takes the host out of `Replica.removingHosts`. */
   endHostRemoval(host: string): ProposedAdminWork | null {
     const through = this.#context.proposer.propose([hostRemovedCommand(host)]);
+    return through === null ? null : { messages: 0, through };
+  }
+
+  /** Pauses a link under any master, or (`on` false) resumes it. Needs the feature `pausedLinks`. */
+  pauseLink(link: string, on: boolean): ProposedAdminWork | null {
+    const through = this.#context.proposer.propose([pauseLinkCommand(link, on)]);
     return through === null ? null : { messages: 0, through };
   }
 

@@ -59,6 +59,8 @@ export const commandType = {
   rangeStarts: 140,
   /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. Needs feature level 9. */
   forgetIds: 160,
+  /** An operator pauses or resumes a link. Needs feature level 11. */
+  pauseLink: 170,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

@@ -50,6 +50,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.settingsRemovingHosts]: 'care',
   [commandType.hostRemoved]: 'care',
   [commandType.forgetIds]: 'care',
+  [commandType.pauseLink]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

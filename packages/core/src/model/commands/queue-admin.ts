@@ -31,6 +31,16 @@ export function writePauseQueue(out: ByteWriter, queue: Uint8Array, on: boolean)
   out.raw(queue);
 }
 
+/** Returns the command that pauses a link, or (`on` false) resumes it. */
+export function pauseLinkCommand(link: string, on: boolean): Uint8Array {
+  const out = new ByteWriter(0);
+  out.byte(commandVersion);
+  out.byte(commandType.pauseLink);
+  out.byte(on ? 1 : 0);
+  out.prefixed(encodeText(link));
+  return out.view(0, out.length);
+}
+
 /** Removes a queue's settings. Without messages and consumers the queue itself is removed. */
 export function writeForgetQueue(out: ByteWriter, queue: Uint8Array): void {
   out.byte(commandVersion);

@@ -128,6 +128,8 @@ export class ReplicatedLinkState {
   readonly interests: RemoteInterests = new RemoteInterests();
   /** The topics whose last durable subscription was deleted, in the order of these deletions. */
   readonly endedTopics: Set<string> = new Set();
+  /** The links that operators have paused. The set is replaced and never changed, so a reader can notice a change. */
+  paused: ReadonlySet<string> = new Set();
   #interestCount = 0;
   /** Number of interests that were set since this process began. Not part of the replicated state. */
   interestSetCount = 0;
@@ -179,6 +181,13 @@ export class ReplicatedLinkState {
     this.receivedHistory = came;
     left.skippedTo(applied);
     came.skippedTo(applied);
+  }
+
+  setPaused(link: string, isPaused: boolean): void {
+    const paused = new Set(this.paused);
+    if (isPaused) paused.add(link);
+    else paused.delete(link);
+    this.paused = paused;
   }
 
   noteOwner(owner: OwningLink): void {
