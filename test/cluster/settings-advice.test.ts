@@ -27,7 +27,7 @@ symlinkSync(program, join(directory, 'bin/lockstep'));
 
 const adminOf = (user: string): string => `http://${user}:secret@127.0.0.1:${node.adminPort}`;
 const root = { match: '>', admin: ['lockstep-admins'] };
-const question = 'apply these changes? [y/N]';
+const question = 'apply these changes? [y/N';
 
 /** Runs a line that begins with `lockstep`, without a terminal. */
 function run(command: string, user = 'rescue'): Promise<Ended> {
@@ -45,9 +45,9 @@ async function runOnTerminal(
   const child = spawn('script', ['-qefc', `unset NODE_OPTIONS; ${commands}`, '/dev/null'], { cwd: directory, env });
   let output = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    const hasAsked = output.includes(question);
+    const asked = output.split(question).length;
     output += text;
-    if (!hasAsked && output.includes(question))
+    if (output.split(question).length > asked)
       void Promise.resolve(answer()).then((keys) => child.stdin.write(`${keys}\r`));
   });
   const [code] = (await once(child, 'close')) as [number];
@@ -94,6 +94,42 @@ t.test('on a terminal, only a change that takes something away asks', async (t) 
   t.notMatch(unasked.output, question);
   const agreed = await runOnTerminal('lockstep policies remove /queue/a', () => 'y');
   t.match(agreed, { code: 0, output: /\/queue\/a loses maxMessages.*\[y\/N\].*is in force/s });
+});
+
+t.test('a question is asked again if the loss has grown, and a purge has a dry run and no question', async (t) => {
+  await replaceSettings({});
+  const fill = (count: number): Promise<Ended> =>
+    lockstep(
+      'send',
+      `tcp://rescue:secret@127.0.0.1:${node.stompPort}`,
+      '/queue/growing',
+      'x',
+      '--count',
+      String(count),
+    );
+  await fill(12);
+  const answers = [
+    [90, 'y'],
+    [0, 'n'],
+    [1, 'y'],
+    [1, 'a'],
+  ] as const;
+  let asked = 0;
+  const answer = async (): Promise<string> => {
+    const [arriving, keys] = answers[asked++]!;
+    if (arriving > 0) await fill(arriving);
+    return keys;
+  };
+  const limit = 'lockstep policies set /queue/growing maxMessages=10 whenFull=drop-oldest';
+  t.match(await runOnTerminal(limit, answer), {
+    code: 1,
+    output: /2 messages are destroyed.*92 messages are destroyed.*also destroy what arrives meanwhile/s,
+  });
+  t.match(await run('lockstep purge growing --dry-run'), {
+    stdout: /^a purge would delete 102 messages of \/queue\/growing; that frees [1-9]\d+ bytes/,
+  });
+  t.match(await runOnTerminal(limit, answer), { code: 0, output: /93 messages are destroyed.*is in force/s });
+  t.match(await runOnTerminal('lockstep purge growing'), { code: 0, output: /^\d+ messages purged/ });
 });
 
 t.test('a script gets the same text as a dry run, and no question', async (t) => {

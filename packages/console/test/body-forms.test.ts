@@ -30,3 +30,18 @@ t.test('a hexadecimal body has sixteen bytes per line, and its text is aligned',
   t.equal(lines[1]?.indexOf('gh'), lines[0]?.indexOf('0123456789'));
   t.end();
 });
+
+t.test('indenting JSON changes only its blanks', async (t) => {
+  const body = bodyOf({ body: String.raw`{"b":9007199254740993,"1":[1.0,{}],"b":"\u00e9 \",:[{"}` });
+  const lines = [
+    '{',
+    '  "b": 9007199254740993,',
+    '  "1": [',
+    '    1.0,',
+    '    {}',
+    '  ],',
+    String.raw`  "b": "\u00e9 \",:[{"`,
+    '}',
+  ];
+  t.equal(shownAs(body, 'json'), lines.join('\n'));
+});

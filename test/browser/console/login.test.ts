@@ -73,7 +73,7 @@ t.test('a user can log in and out, and sees only the buttons that the permission
   await client.send('/queue/orders', 'an order');
   for (const [place, text, buttons] of [
     ['nodes', 'master', []],
-    ['queues', 'orders', []],
+    ['queues', 'orders', ['Send a message…']],
     ['connections', '127.0.0.1:', []],
     ['queue/orders', 'an order', ['Send…']],
     ['topic/news', 'Subscribers', []],

@@ -3,6 +3,8 @@ import t from 'tap';
 
 import { Network } from '../../federation/network.ts';
 import { RawClient } from '../../harness/raw-client.ts';
+import { ReceiptClient } from '../../harness/receipt-client.ts';
+import { until } from '../../harness/until.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { send } from './sample-data.ts';
 
@@ -64,13 +66,48 @@ t.test('the links page shows the state of each link, traces a message, and can p
   t.equal(paused.told, 'Link nice is paused.');
   await showsDiagram('Broker hub and its links: nice paused, lyon up');
   t.same(await opened.accessibilityProblems(), []);
+  t.match(paused.warned, /non-persistent topic messages for them are dropped/);
+  const hub = network.broker('hub');
+  await hub.kill(hub.nodes[0]!);
+  hub.revive(hub.nodes[0]!);
+  await until('the other link to return', async () => {
+    const links = await network.links('hub').catch(() => []);
+    return links.some(({ name, state }) => name === 'lyon' && state === 'open');
+  });
+  t.match(await network.links('hub'), [{ name: 'nice', state: 'paused' }], 'the pause outlasts a restart');
   await opened.press('Resume… nice');
   t.equal((await opened.confirm('Resume')).told, 'Link nice is resumed.');
   await showsDiagram('Broker hub and its links: nice up, lyon up');
 
   const lyon = network.broker('lyon');
+  const subscriber = await ReceiptClient.accepted(network.port('lyon'), { 'client-id': 'desk' });
+  await subscriber.subscribe('/topic/news', { 'activemq.subscriptionName': 'reader' });
+  await subscriber.subscribe('/queue/work');
+  const sender = await ReceiptClient.accepted(network.port('hub'));
+  const fill = (destination: string, count: number): Promise<unknown> =>
+    Promise.all(Array.from({ length: count }, () => sender.confirm('SEND', { destination }, 'x')));
+  // The demand for the queue follows that for the topic.
+  await fill('/queue/work', 1);
+  await subscriber.message('x');
+  await until('the transfer to end', async () => (await network.depth('hub', '/queue/work')) === 0);
+  // Some messages are in transfer when the broker dies, and the others wait in their queues.
+  lyon.signal(lyon.nodes[0]!, 'SIGSTOP');
+  await Promise.all([fill('/topic/news', 3), fill('/queue/work', 15)]);
   await lyon.kill(lyon.nodes[0]!);
   await showsDiagram('Broker hub and its links: nice up, lyon down');
   await page.getByText(/^lyon: .*; down since /).waitFor();
-  t.same(opened.browserErrors, []);
+  await Promise.all([fill('/topic/news', 4), fill('/queue/work', 25)]);
+  await page.getByRole('row', { name: /^lyon 47 40 7 / }).waitFor();
+  await opened.press('Delete…');
+  await page.getByText('7 messages of topics will be deleted').waitFor();
+  await fill('/topic/news', 1);
+  await opened.press('Delete');
+  await page.getByText('8 messages of topics will be deleted').waitFor();
+  t.equal((await opened.confirm('Delete')).told, '8 messages for broker lyon deleted.');
+  await page.getByRole('row', { name: /^lyon 40 40 0 / }).waitFor();
+  t.same(
+    opened.browserErrors.filter((text) => !/status of (409|503)|net::ERR_/.test(text)),
+    [],
+    'only the restart and the question cause errors',
+  );
 });

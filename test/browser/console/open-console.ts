@@ -46,16 +46,28 @@ export class OpenConsole {
     node: Pick<ProcessNode, 'adminPort'>,
     options: BrowserContextOptions = {},
   ): Promise<OpenConsole> {
+    return OpenConsole.atUrl(browser, `http://127.0.0.1:${node.adminPort}/`, options);
+  }
+
+  static async atUrl(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<OpenConsole> {
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
-    const opened = new OpenConsole(await context.newPage(), `http://127.0.0.1:${node.adminPort}/`);
+    const opened = new OpenConsole(await context.newPage(), url);
     await opened.go('');
     return opened;
   }
 
   /** Opens a page like `queues` or `queue/orders`. Resolves when it shows its title. */
-  async go(place: string): Promise<void> {
-    await this.page.goto(`${this.#url}#/${place}`);
+  async go(place: string, host?: string): Promise<void> {
+    await this.page.goto(`${this.#url}${host === undefined ? '' : `?host=${host}`}#/${place}`);
     await this.page.locator('h1').waitFor();
+  }
+
+  /** Fills in the login page. Resolves when the console has loaded. */
+  async logIn(user: string, passcode: string): Promise<void> {
+    await this.page.getByLabel('User').fill(user);
+    await this.page.getByLabel('Passcode').fill(passcode);
+    await this.press('Log in');
+    await this.page.getByRole('navigation').waitFor();
   }
 
   /** Presses the button with this name, in the dialog if one is open. */
@@ -66,6 +78,8 @@ export class OpenConsole {
   /** Confirms the open dialog. Returns its warning, and the message about the result. */
   async confirm(action: string): Promise<{ readonly warned: string; readonly told: string }> {
     const dialog = this.page.getByRole('dialog');
+    // The button is disabled until the dialog shows the effect.
+    await dialog.getByRole('button', { name: action, exact: true, disabled: false }).waitFor();
     const warned = await dialog.innerText();
     for (let tries = 1; ; tries++) {
       await dialog.getByRole('button', { name: action, exact: true }).click();

@@ -11,6 +11,8 @@ interface LossOptions<Loss> {
   /** Asks the broker what the action would destroy now. */
   readonly measure: () => Promise<Loss>;
   readonly describe: (loss: Loss) => string;
+  /** False: the action cannot be confirmed, and `describe` says why. Default: true. */
+  readonly isPossible?: (loss: Loss) => boolean;
   /**
    * Performs the action and returns a text for the user. `seen` is the loss that the dialog shows. If `isLimit`, the
    * request must carry it as its limit.
@@ -23,7 +25,8 @@ export function confirmLoss<Loss>(options: LossOptions<Loss>): void {
   showDialog(<LossDialog key={options.title} {...options} />);
 }
 
-function LossDialog<Loss>({ title, action, measure, describe, carryOut }: LossOptions<Loss>): JSX.Element {
+function LossDialog<Loss>(options: LossOptions<Loss>): JSX.Element {
+  const { title, action, measure, describe, isPossible = () => true, carryOut } = options;
   const [loss, setLoss] = useState<Loss | null>(null);
   const [hasGrown, setGrown] = useState(false);
   const show = async (): Promise<void> => {
@@ -45,11 +48,11 @@ function LossDialog<Loss>({ title, action, measure, describe, carryOut }: LossOp
       title={title}
       action={action}
       isDangerous
-      preview={{ show, isShown: loss !== null, isAutomatic: true }}
+      preview={{ show, isShown: loss !== null && isPossible(loss), isAutomatic: true }}
       carryOut={confirm}
       fields={
         <div aria-live="polite">
-          {loss !== null && <p class="loss">{describe(loss)}</p>}
+          {loss !== null && <p>{describe(loss)}</p>}
           {hasGrown && <GrowingLoss />}
         </div>
       }

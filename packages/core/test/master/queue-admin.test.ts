@@ -176,6 +176,28 @@ t.test('a paused queue delivers nothing until it is resumed, even under a new ma
   );
 });
 
+t.test('a snapshot has the paused links', async (t) => {
+  const bench = new Bench();
+  for (const link of ['north', 'south']) perform(bench, (one) => one.pauseLink(link, true));
+  perform(bench, (one) => one.pauseLink('south', false));
+  restoreFromSnapshot(bench);
+  t.same([...bench.broker.replica.state.links.paused], ['north']);
+});
+
+t.test(
+  'a message that was moved in after a position counts as newer, although its own position is older',
+  async (t) => {
+    const bench = new Bench();
+    bench.do(send('p', '/queue/other', 'moved'), send('p', '/queue/q', 'held'), send('p', '/queue/q', 'ready'));
+    bench.do(subscribe('c', 1, '/queue/q', 1));
+    const through = bench.broker.replica.applied;
+    perform(bench, (one) => one.move('/queue/other', found(bench, '/queue/other'), '/queue/q'));
+    bench.do(send('p', '/queue/q', 'later'));
+    const { value } = bench.broker.master!.queueAdmin!.measure('/queue/q', through).next();
+    t.same(value, { through, ready: 1, freedBytes: 'ready'.length, held: 1, newer: 2 });
+  },
+);
+
 t.test('forget deletes a queue only if it has no messages', async (t) => {
   const bench = new Bench();
   bench.do(send('p', '/queue/q', '1'));

@@ -176,13 +176,17 @@ async function measureDeletion(name: string): Promise<Deletion> {
   return { ...contents, name, consumers, topic, readers: stream === undefined ? 0 : await countReaders(name) };
 }
 
-function describeDeletion({ name, ready, held, consumers, topic, readers }: Deletion): string {
+/** A queue collects its topics for as long as it has consumers, so a deletion would only destroy its messages. */
+function canDelete({ topic, consumers }: Deletion): boolean {
+  return topic === null || consumers === 0;
+}
+
+function describeDeletion(deletion: Deletion): string {
+  const { name, ready, held, consumers, topic, readers } = deletion;
+  if (!canDelete(deletion))
+    return `It has ${countText(consumers, 'consumer')}, and cannot be deleted: it would go on collecting ${topic}. Stop its consumers first.`;
   const messages = countText(ready + held, 'message');
   const lost = ready + held === 0 ? 'It is empty.' : `${messages} will be deleted with it. This cannot be undone.`;
-  if (topic !== null && consumers > 0) {
-    const kept = `A consumer is connected, so ${name} is not deleted, and goes on collecting ${topic}. To end it, stop its consumers first.`;
-    return `${kept} Only its ${messages} will be deleted, also unacknowledged ones. This cannot be undone.`;
-  }
   const consumed =
     consumers === 0
       ? ''
@@ -191,7 +195,9 @@ function describeDeletion({ name, ready, held, consumers, topic, readers }: Dele
   const after = isDurableQueue(name)
     ? ' The durable subscription ends.'
     : ' The next SEND or SUBSCRIBE creates it again.';
-  return lost + consumed + read + after;
+  const unbound =
+    topic === null || isDurableQueue(name) ? '' : ` It stops collecting ${topic}, unless a policy says so.`;
+  return lost + consumed + read + unbound + after;
 }
 
 export function confirmDelete({ name }: QueueAdminView): void {
@@ -200,6 +206,7 @@ export function confirmDelete({ name }: QueueAdminView): void {
     action: 'Delete',
     measure: () => measureDeletion(name),
     describe: describeDeletion,
+    isPossible: canDelete,
     carryOut: async ({ through, ready, held, consumers, readers }, isLimit) => {
       const limit = isLimit ? `&through=${through}&messages=${ready + held}` : '';
       const { messages, remains } = await request(
