@@ -76,6 +76,12 @@ export class JmsClient {
     return new JmsSession(this, session, await session.createProducer(null));
   }
 
+  /** Whether it is connected to the port of that URI at present. */
+  async isAt(uri: string): Promise<boolean> {
+    const address = await (await this.connection.getTransport()).getRemoteAddress();
+    return address?.endsWith(`:${new URL(uri).port}`) === true;
+  }
+
   async close(): Promise<void> {
     await this.connection.close();
   }
