@@ -43,6 +43,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['GET /api/v1/queues/{name}', '/api/v1/queues/unheard'],
   ['GET /api/v1/queues/{name}/messages', '/api/v1/queues/orders/messages'],
   ['GET /api/v1/queues/{name}/messages', '/api/v1/queues/bytes/messages'],
+  ['GET /api/v1/queues/{name}/contents', '/api/v1/queues/orders/contents'],
   ['GET /api/v1/topics'],
   ['GET /api/v1/topic-drops'],
   ['GET /api/v1/subscriptions'],

@@ -251,6 +251,8 @@ t.test('a standby member keeps its role at a new address, and can be removed or 
   const change = async (request: Parameters<NonNullable<SiteNode['node']>['changeMembers']>[0]): Promise<unknown> =>
     sites.settle('the change', a.node!.changeMembers(request));
   const moved = { type: 'add', id: e.id, address: { host: 'e', port: 1 }, witness: false } as const;
+  t.match(await change(moved), { done: false, reason: /it answers/ });
+  sites.kill(e);
   t.match(await change(moved), { done: true });
   t.match(await change({ ...moved, address: { host: 'e', port: 2 }, standby: true }), { done: true });
   t.same(a.node!.log.raft!.configuration.standby, ['d', 'e']);

@@ -50,7 +50,7 @@ export async function ask<T>(
   body?: object,
   withinMs: number = answerMsMax,
 ): Promise<ApiAnswer<T>> {
-  const { response, text } = await send(method, withHost(path), JSON.stringify(body), withinMs);
+  const { response, text } = await sendAsGiven(method, withHost(path), JSON.stringify(body), withinMs);
   const value = parseJsonOrNull(text);
   if (response.status === 401 && path !== sessionPath) loggedOut();
   if (response.status === 403) forbidden(path);
@@ -66,7 +66,7 @@ export async function ask<T>(
  * Sends a request as it is given, and returns the answer, whatever its status.
  * @throws ApiError if the node does not answer, or the connection ends before the answer does
  */
-export async function send(
+export async function sendAsGiven(
   method: Method,
   path: string,
   body: string | undefined,

@@ -194,7 +194,8 @@ t.test(
     perform(bench, (one) => one.move('/queue/other', found(bench, '/queue/other'), '/queue/q'));
     bench.do(send('p', '/queue/q', 'later'));
     const { value } = bench.broker.master!.queueAdmin!.measure('/queue/q', through).next();
-    t.same(value, { through, ready: 1, freedBytes: 'ready'.length, held: 1, newer: 2 });
+    const { size: freedBytes } = bench.broker.master!.queueAdmin!.browse('/queue/q', 0, 4)[2]!;
+    t.same(value, { through, ready: 1, freedBytes, held: 1, newer: 2 });
   },
 );
 

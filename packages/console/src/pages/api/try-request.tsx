@@ -3,7 +3,7 @@ import { useRef, useState } from 'preact/hooks';
 
 import { defaultHost } from '@lockstep/kernel';
 
-import { send } from '../../api/ask.ts';
+import { sendAsGiven } from '../../api/ask.ts';
 import type { Method } from '../../api/ask.ts';
 import { bodyOf, shownAs, usualForm } from '../../body-forms.ts';
 import { session } from '../../console-session.ts';
@@ -32,7 +32,7 @@ interface Answer {
 }
 
 async function fetchAnswer({ method, path, body }: ApiRequest): Promise<Answer> {
-  const { response, text } = await send(method, path, body);
+  const { response, text } = await sendAsGiven(method, path, body);
   const isCut = text.length > shownCharactersMax;
   const shown = bodyOf({ body: text.slice(0, shownCharactersMax) });
   const cut = isCut ? `, the first ${countText(shownCharactersMax, 'character')}` : '';

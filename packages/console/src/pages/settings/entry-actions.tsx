@@ -5,20 +5,20 @@ import { defaultHost } from '@lockstep/kernel';
 import { openChange } from './change-dialog.tsx';
 
 /** Identifies an entry in a change of the settings. */
-export interface EntryId {
+export interface EntryReference {
   readonly section: string;
   readonly name: string;
   readonly host?: string | undefined;
 }
 
 /** Several hosts can have an entry with the same name, so all but the default host are named. */
-export function describeEntry({ name, host = defaultHost }: EntryId): string {
+export function describeEntry({ name, host = defaultHost }: EntryReference): string {
   return host === defaultHost ? name : `${name} (host ${host})`;
 }
 
 interface EntryActionsProps {
   readonly noun: string;
-  readonly entry: EntryId;
+  readonly entry: EntryReference;
   readonly revision: number;
   readonly onEdit: () => void;
 }

@@ -24,7 +24,7 @@ import {
 } from './entries.tsx';
 import type { Keys, ShownEntry } from './entries.tsx';
 import { describeEntry, EntryActions } from './entry-actions.tsx';
-import type { EntryId } from './entry-actions.tsx';
+import type { EntryReference } from './entry-actions.tsx';
 
 /** A list of the settings in which the first entry that matches a destination applies. */
 interface PatternList {
@@ -230,6 +230,6 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
 }
 
 /** The pattern and the virtual host together identify an entry. */
-function identify({ section }: PatternList, { match, values }: Row): EntryId {
+function identify({ section }: PatternList, { match, values }: Row): EntryReference {
   return { section, name: match, host: valueText(values['host'] ?? defaultHost) };
 }
