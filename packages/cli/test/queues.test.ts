@@ -112,7 +112,7 @@ t.test('clients of all nodes are printed, with the nodes that did not answer', a
   const topics = await lockstep(['topics'], environment);
   t.equal(
     topics.stdout,
-    'topic     subscribers  waiting  size       dropped  in/s  out/s\n/topic/t  2            3        300 bytes  0        –     –\n',
+    'topic     subscribers  waiting  size       dropped  in/s  out/s  queues\n/topic/t  2            3        300 bytes  0        –     –      0\n',
   );
   node.missing = ['c' as NodeId];
   const connections = await lockstep(['connections'], environment);
