@@ -83,7 +83,9 @@ t.test('data that could not be updated is marked, and goes when an action has ch
   const { page } = opened;
   await opened.go('queue/stale');
   await page.getByText('to be purged').waitFor();
-  await page.route(/\/messages\?/, (route) => route.fulfill({ status: 503, json: { reason: 'no master answers' } }));
+  await page.route(/\/messages\?(?!through)/, (route) =>
+    route.fulfill({ status: 503, json: { reason: 'no master answers' } }),
+  );
   await opened.press('Refresh');
   await page.getByText(/^Outdated: this shows the messages at [\d:]+\. No master answers\.$/).waitFor();
   t.equal(await page.getByText('to be purged').count(), 1);

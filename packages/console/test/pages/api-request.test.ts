@@ -12,7 +12,7 @@ t.test('parameters are escaped, and empty ones are left out', async (t) => {
     fillPath('/api/{name}', parameters, { name: '/queue/a?b', search: 'a&b', limit: '' }),
     'api/%2Fqueue%2Fa%3Fb?search=a%26b',
   );
-  t.equal(fillPath('/api/{name}', parameters, {}), 'api/{name}');
+  t.equal(fillPath('/api/{name}', parameters, {}), 'api/NAME');
 });
 
 t.test('a sample body has the required fields', async (t) => {

@@ -13,7 +13,7 @@ export interface ApiRequest {
 
 type Named = ApiDescription['components']['schemas'];
 
-/** Fills in the parameters. An empty one is left out of the query, and stays `{name}` in the path. */
+/** Fills in the parameters. An empty one is left out of the query, and is `NAME` in the path. */
 export function fillPath(
   template: string,
   parameters: readonly Pick<ApiParameter, 'name' | 'in'>[],
@@ -21,7 +21,7 @@ export function fillPath(
 ): string {
   const path = template.replaceAll(
     /\{(\w+)\}/g,
-    (whole, name: string) => encodeURIComponent(values[name] ?? '') || whole,
+    (_whole, name: string) => encodeURIComponent(values[name] ?? '') || name.toUpperCase(),
   );
   const given = parameters.filter((one) => one.in === 'query' && values[one.name]);
   const query = new URLSearchParams(given.map(({ name }) => [name, values[name]!])).toString();
