@@ -100,7 +100,7 @@ t.test('is a node short of something, and how busy is a topic?', async (t) => {
   await shows(rowsOf('Resources'), new RegExp(`^a${row}\nb${row}\nc${row}$`));
   await look(t, 'nodes');
   await opened.go('topics');
-  await shows(rowsOf('Topics'), /^prices\.>\t1\t[1-9][\d.]*\t[1-9][\d.]*\t/);
+  await shows(rowsOf('Topics'), /^prices\.>\t1\t0\t[1-9][\d.]*\t[1-9][\d.]*\t/);
   await look(t, 'topics');
   await page.getByRole('link', { name: 'prices.>' }).click();
   await shows(rowsOf('Producers of /topic/prices.>'), new RegExp(`^${addressOf(other)}\\s`));
