@@ -142,6 +142,8 @@ export const featureLevels = {
   populatedUserIds: 11,
   /** Policies have `deadLetterNonPersistent` and `deadLetterOnLoss`. */
   deadLetterConditions: 11,
+  /** The state has the links that operators have paused. */
+  pausedLinks: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;
