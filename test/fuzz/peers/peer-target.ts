@@ -49,6 +49,7 @@ class PeerNode {
         bufferedBytesMax: 100_000,
         detours: { recall: () => null, remember() {}, forget() {} },
         commitIndex: () => 0,
+        confirmLog: async () => true,
         log: { ...silentLogger, warn: (text) => void this.warnings.push(text) },
         parseRecords: (bytes) => {
           this.parsed++;

@@ -70,6 +70,7 @@ class TestPeer {
         log,
         detours: new DetourFile(this.process.disk, clock, log),
         commitIndex: () => 0,
+        confirmLog: async () => true,
         parseRecords: (bytes) => (bytes[0] === 0 ? null : [record(bytes.length)]),
         frameBytesMax: 4 * 1024 * 1024,
         bufferedBytesMax: 256 * 1024,

@@ -27,6 +27,7 @@ import type { MachineFormats } from '../types.ts';
 import { logConfiguredDifferences } from '../membership/configured-differences.ts';
 import { ClusterBootstrap } from './cluster-bootstrap.ts';
 import { makeClusterId } from './cluster-id.ts';
+import { confirmLog } from './confirm-log.ts';
 import { DivergentPeers } from './divergent-peers.ts';
 import { ElectionLogger, LeaderHistory } from './election-logger.ts';
 import { LeadershipTransferWait } from './leadership-transfer-wait.ts';
@@ -143,6 +144,7 @@ export class Cluster {
         peers: members.peers,
         detours: this.#detours,
         commitIndex: () => this.#context.raft?.commitIndex ?? 0,
+        confirmLog: () => confirmLog(this.#context, this.requests),
         parseRecords: recordParser(machine.formats),
         frameBytesMax: settings.payloadBytesMax + settings.appendBytesMax + envelopeBytesMax,
         bufferedBytesMax: settings.peerBufferedBytesMax,

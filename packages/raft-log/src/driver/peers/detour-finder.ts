@@ -16,9 +16,11 @@ const trialEveryMs = 1000;
 /** A host name that is wrong for longer than this is not merely cached. */
 const staleMsMax = 60_000;
 
-interface DetourPorts extends PeerPorts {
+export interface DetourPorts extends PeerPorts {
   readonly log: Logger;
   readonly detours: DetourMemory;
+  /** Whether this node has every entry that was committed before the call. Never rejects. */
+  readonly confirmLog: () => Promise<boolean>;
 }
 
 /**
@@ -31,6 +33,9 @@ interface DetourPorts extends PeerPorts {
  *
  * - The address comes from an accepted connection, so only an authenticated member can supply it.
  * - The caller must be the successor of the process that this node has known (`SuccessorCheck`).
+ * - The caller may still be a copy of the disk, which has forgotten entries that the member has acknowledged. So this
+ *   node must have all committed entries itself (`confirmLog`). The caller's vote then elects nobody who lacks them: it
+ *   reaches only nodes that have passed this check, and only these can vote for the caller.
  * - A detour leads to the process that has called, and to no other. Behind NAT, a proxy or a sidecar, the trial finds
  *   nothing or another node. It has no effects, and the attempts at the name go on beside it.
  * - A member whose configured address is an IP address gets no detour. It moves only by an operator's command.
@@ -127,6 +132,9 @@ export class DetourFinder {
   }
 
   async #tryDetour(detour: Address, run: string): Promise<void> {
+    const wasAccepted = this.#ports.detours.recall(this.#peer)?.run === run;
+    const needsOwnLog = !wasAccepted && this.#successors.mayHaveForgotten(run);
+    if (needsOwnLog && !(await this.#ports.confirmLog())) return;
     if (await this.#answers(detour, run)) this.#outgoing.dialAt(detour);
   }
 

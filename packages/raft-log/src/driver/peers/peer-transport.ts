@@ -1,11 +1,11 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
-import type { Address, Connection, Listener, Logger, NodeId } from '@lockstep/kernel';
+import type { Address, Connection, Listener, NodeId } from '@lockstep/kernel';
 import { decodeHistory } from '../history.ts';
 import type { HelloMeeting, RefusalMeeting } from '../meetings/types.ts';
 import type { PeerProblem } from '../replicated-log-options.ts';
 import { ConnectionCheck } from './connection-check.ts';
 import { DetourFinder } from './detour-finder.ts';
-import type { DetourMemory } from './detour-file.ts';
+import type { DetourPorts } from './detour-finder.ts';
 import { AcceptHandshake } from './handshake.ts';
 import { nonceBytes } from './peer-hello.ts';
 import type { ChannelKind, PeerHello, HelloRefusal } from './peer-hello.ts';
@@ -17,17 +17,15 @@ import { levelOfMessage } from './messages.ts';
 import type { Announce, MeaningfulMessage, PeerMessage } from './messages.ts';
 import { isRefused, OutgoingPeerConnection } from './outgoing-peer-connection.ts';
 import { discardConnection, HandshakeRun } from './handshake-run.ts';
-import type { HandshakeResult, PeerPorts } from './handshake-run.ts';
+import type { HandshakeResult } from './handshake-run.ts';
 import { dialChannel } from './dial-channel.ts';
 import { commitSampleMs } from './successor-check.ts';
 
-export interface PeerTransportOptions extends PeerPorts {
+export interface PeerTransportOptions extends DetourPorts {
   /** The initial addresses of the other members. */
   readonly peers: ReadonlyMap<NodeId, Address>;
   /** Null: no listener. */
   readonly listen: Address | null;
-  readonly log: Logger;
-  readonly detours: DetourMemory;
   /** The index of the last entry that this node knows to be committed. */
   readonly commitIndex: () => number;
   /** A peer with more buffered bytes than this gets no entries. */

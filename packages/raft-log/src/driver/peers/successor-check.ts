@@ -33,8 +33,8 @@ export class SuccessorCheck {
   #lastCommitted = 0;
   /** Null while the connection is open. */
   #lostAtMs: number | null = null;
-  /** The time of each process's first call, by run. -Infinity: it cannot be the successor. */
-  readonly #firstCalls = new Map<string, number>();
+  /** Each process's first call, by run. `atMs` is -Infinity if the process cannot be the successor. */
+  readonly #firstCalls = new Map<string, { atMs: number; readonly wasBlank: boolean }>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -45,7 +45,7 @@ export class SuccessorCheck {
     this.#lastCommitted = 0;
     this.#connected = { run, incarnation };
     this.#lostAtMs = null;
-    for (const caller of this.#firstCalls.keys()) this.#firstCalls.set(caller, -Infinity);
+    for (const call of this.#firstCalls.values()) call.atMs = -Infinity;
   }
 
   /** Call it every `commitSampleMs` while the connection is open, with this node's commit index. */
@@ -63,8 +63,8 @@ export class SuccessorCheck {
   noteCall({ run, state, incarnation, logEnd = -1 }: PeerHello): void {
     if (this.#firstCalls.has(run)) return;
     const hasSameDisk = incarnation === this.#connected?.incarnation && logEnd >= this.#logEndMin;
-    const hasFittingDisk = state === 'blank' || hasSameDisk;
-    this.#firstCalls.set(run, hasFittingDisk ? this.#clock.monotonicMs() : -Infinity);
+    const wasBlank = state === 'blank';
+    this.#firstCalls.set(run, { atMs: wasBlank || hasSameDisk ? this.#clock.monotonicMs() : -Infinity, wasBlank });
     const [oldest] = this.#firstCalls.keys();
     if (this.#firstCalls.size > callersMax) this.#firstCalls.delete(oldest!);
   }
@@ -74,6 +74,15 @@ export class SuccessorCheck {
     const nowMs = this.#clock.monotonicMs();
     const lostAtMs = this.#lostAtMs ?? nowMs;
     if (this.#connected === null || nowMs - lostAtMs > absenceMsMax) return false;
-    return run === this.#connected.run || (this.#firstCalls.get(run) ?? -Infinity) >= lostAtMs - noticeMsMax;
+    return run === this.#connected.run || (this.#firstCalls.get(run)?.atMs ?? -Infinity) >= lostAtMs - noticeMsMax;
+  }
+
+  /**
+   * Whether the process may vote although it lacks entries that the member has acknowledged. No position proves the
+   * contrary, because this node may have missed these entries too. A process that began with an empty disk abstains
+   * until it has them.
+   */
+  mayHaveForgotten(run: string): boolean {
+    return run !== this.#connected?.run && this.#firstCalls.get(run)?.wasBlank !== true;
   }
 }

@@ -177,6 +177,36 @@ for (const losesDisk of [true, false]) {
   });
 }
 
+t.test('a recent copy of a disk forms no majority with a node that has missed the same entries', async (t) => {
+  const cluster = await startCluster('recent copy');
+  const leader = cluster.leader!;
+  const [copied, lagging] = cluster.names.filter((name) => name !== leader) as [string, string];
+  const { device } = cluster.member(copied).process.host;
+  cluster.world.host('copy').replaceDisk(device.crashClone(1, cluster.world.simulation.random.fork('copy')));
+  cluster.world.wires.isolate(lagging);
+  await cluster.commit('confirmed');
+  cluster.kill(leader);
+  cluster.kill(copied);
+  cluster.world.wires.healAll();
+  cluster.start(copied, {}, 'copy');
+  await cluster.pass(20_000);
+  t.equal(cluster.leader, null);
+  cluster.start(leader);
+  cluster.world.wires.aliases.set(copied, 'copy');
+  t.ok(await replicates(cluster, 'later'));
+  t.ok(cluster.texts(lagging).includes('confirmed'));
+});
+
+t.test('one of two members needs no leader to reach the other one after its move', async (t) => {
+  const cluster = new Cluster('two', { names: ['a', 'b'] }).startAll();
+  await cluster.untilLed();
+  await cluster.pass(2000);
+  move(cluster, cluster.leader!);
+  await cluster.pass(100);
+  t.ok(await connectsSoon(cluster));
+  t.ok(await replicates(cluster, 'second'));
+});
+
 t.test('a member that has been away for a quarter of an hour waits for its name', async (t) => {
   const cluster = await startCluster('away');
   const moved = slaveOf(cluster);
