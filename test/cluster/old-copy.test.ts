@@ -3,16 +3,17 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { failOverSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
-async function send(node: ProcessNode, prefix: string, count: number): Promise<string[]> {
+async function send(node: ProcessNode, prefix: string, count: number, bytes = 0): Promise<string[]> {
   const client = await RawClient.connected(node.stompPort);
   const bodies = Array.from({ length: count }, (_, i) => `${prefix} ${i}`);
-  for (const body of bodies) client.say(`SEND\ndestination:/queue/q\nreceipt:${body}\n\n${body}\0`);
+  for (const body of bodies) client.say(`SEND\ndestination:/queue/q\nreceipt:${body}\n\n${body.padEnd(bytes)}\0`);
   await client.receipt(bodies.at(-1)!);
   client.drop();
   return bodies;
@@ -79,3 +80,47 @@ t.test(
     await cluster.logged(keeper, /keep its data: stop it, and run `lockstep restore DATA --admin URL`/);
   },
 );
+
+t.test('a recent copy that starts where its name does not lead forms no majority with a frozen node', async (t) => {
+  // Each node calls from 127.0.0.1, to which the names lead too. The copy calls from, and listens at, another address.
+  const cluster = await ProcessCluster.start({ secured: 'nodes', config: JSON.stringify(failOverSettings) });
+  t.teardown(() => cluster.stop(!t.passing()));
+  const master = await cluster.connected();
+  const [copied, frozen] = cluster.nodes.filter((node) => node !== master) as [ProcessNode, ProcessNode];
+  const startElsewhere = (): void => {
+    copied.launch = { variables: { IMITATED_ADDRESS: '127.0.0.2' } };
+    cluster.revive(copied, ['--peer-listen', `127.0.0.2:${copied.peerPort}`]);
+  };
+  const shared = await send(master, 'shared', 3);
+  cluster.signal(copied, 'SIGSTOP');
+  cpSync(copied.data, `${copied.data}.old`, { recursive: true, filter: (path) => !/\/lock[^/]*$/.test(path) });
+  cluster.signal(copied, 'SIGCONT');
+  cluster.signal(frozen, 'SIGSTOP');
+  // More than the sockets of the frozen node hold.
+  const confirmed = await send(master, 'confirmed', 60, 400_000);
+  await cluster.kill(master);
+  await cluster.kill(copied);
+  cluster.signal(frozen, 'SIGCONT');
+  rmSync(copied.data, { recursive: true });
+  renameSync(`${copied.data}.old`, copied.data);
+  startElsewhere();
+  // Longer than the longest election timeout.
+  await until('the copy to wait for a master', async () => {
+    const status = await cluster.status(copied);
+    return (status?.waiting?.forMs ?? 0) > 8000 || (status?.master ?? null) !== null;
+  });
+  t.match(await cluster.status(frozen), { master: null });
+
+  cluster.revive(master);
+  await cluster.master();
+  await cluster.logged(frozen, /has connected to it at 127\.0\.0\.2/);
+  const client = await RawClient.connected(frozen.stompPort);
+  client.say('SUBSCRIBE\nid:0\ndestination:/queue/q\n\n\0');
+  await until('all messages', () => client.count('MESSAGE') >= 63);
+  client.drop();
+  const messages = client.frames.filter(({ command }) => command === 'MESSAGE');
+  t.same(
+    messages.map(({ body }) => body.toString().trimEnd()),
+    [...shared, ...confirmed],
+  );
+});

@@ -1,6 +1,6 @@
 /** Three nodes whose disks a backlog fills, and an operator who follows the alarms. */
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -10,6 +10,7 @@ import { isShortRun } from '@lockstep/testkit';
 
 import { mayMount, ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessClusterOptions, ProcessNode } from '../harness/process-cluster.ts';
+import { lockstep } from '../harness/program-runs.ts';
 import { frameBytes, ReceiptClient } from '../harness/receipt-client.ts';
 import { buildReleased } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
@@ -38,23 +39,26 @@ class Backlog {
   }
 
   static async start(t: Test, options: ProcessClusterOptions = {}): Promise<Backlog> {
-    const cluster = await ProcessCluster.start({ ...options, dataBytes: diskMebibytes * mebibyte, age: null });
+    const cluster = await ProcessCluster.start({ dataBytes: diskMebibytes * mebibyte, ...options, age: null });
     t.teardown(() => cluster.stop(!t.passing()));
     await cluster.connected();
     for (const node of cluster.nodes) await cluster.logged(node, /allocated the disk space reserve/);
     return new Backlog(cluster);
   }
 
-  /** Sends up to `count` messages, 64 at a time. Resolves with the refusal, or with null if there was none. */
-  async send(node: ProcessNode, count = Infinity): Promise<string | null> {
+  /**
+   * Sends up to `count` messages, 64 at a time. Resolves with the refusal, or with null if there was none. `isLog`
+   * selects the messages that go to `/queue/logs` instead.
+   */
+  async send(node: ProcessNode, count = Infinity, isLog = (_number: number) => false): Promise<string | null> {
     const client = await ReceiptClient.accepted(node.stompPort);
     let refused: string | null = null;
     for (let left = count; left > 0 && refused === null; left -= 64) {
       const numbers = Array.from({ length: Math.min(left, 64) }, () => this.#next++);
-      const answers = numbers.map((number) => client.send(destination, String(number).padEnd(bodyBytes)));
+      const answers = numbers.map((number) => client.send(isLog(number) ? '/queue/logs' : destination, String(number).padEnd(bodyBytes)));
       // The ERROR ends the connection, and answers all later SENDs too.
       const results = await Promise.all(answers);
-      this.confirmed.push(...numbers.filter((_, i) => results[i] === 'RECEIPT'));
+      this.confirmed.push(...numbers.filter((number, i) => results[i] === 'RECEIPT' && !isLog(number)));
       refused = results.find((result) => result !== 'RECEIPT') ?? null;
     }
     client.raw.drop();
@@ -84,6 +88,12 @@ class Backlog {
       await this.cluster.ask(node, '/api/v1/transfer', { method: 'POST', body: { to: node.id } });
       return (await this.cluster.settled()) === node;
     });
+  }
+
+  async untilCaughtUp(slave: ProcessNode, master: ProcessNode): Promise<void> {
+    const { cluster } = this;
+    const { commitIndex } = (await cluster.status(master))!;
+    await until('the slave to catch up', async () => ((await cluster.status(slave))?.commitIndex ?? 0) >= commitIndex);
   }
 
   /** The producers keep trying, until the master's alarm names these disks. Then a consumer takes everything. */
@@ -130,10 +140,7 @@ async function replaceBacklog(
   const count = Math.floor((0.6 * diskMebibytes * mebibyte) / bodyBytes);
   const fill = (): Promise<unknown> =>
     until('the backlog', async () => (await backlog.send(a, count - backlog.confirmed.length)) === null);
-  const caughtUp = async (): Promise<void> => {
-    const { commitIndex } = (await cluster.status(a))!;
-    await until('node c to catch up', async () => ((await cluster.status(c))?.commitIndex ?? 0) >= commitIndex);
-  };
+  const caughtUp = (): Promise<void> => backlog.untilCaughtUp(c, a);
   await fill();
   await caughtUp();
   await cluster.kill(c);
@@ -152,7 +159,57 @@ async function replaceBacklog(
   t.notMatch(cluster.log(c), 'not enough disk space');
 }
 
+/** The master and the slave b have four times the disk of the slave c, which restarts while it is full. */
+async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number, launchOfOthers = {}): Promise<void> {
+  const launch = (id: string) => (id === 'c' ? {} : launchOfOthers);
+  const backlog = await Backlog.start(t, { dataBytes: 4 * mebibytes * mebibyte, launch });
+  const { cluster } = backlog;
+  const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+  await backlog.makeMaster(a);
+  await cluster.kill(c, 'SIGTERM');
+  rmSync(join(c.data, 'reserve'));
+  resize(c, mebibytes);
+  cluster.revive(c);
+  await cluster.connected();
+  t.equal(await backlog.send(a, (1.25 * mebibytes * mebibyte) / bodyBytes), null);
+  for (let left = restarts; left >= 0; left--) {
+    const alarms = await until('node c to pause', async () => {
+      const own = (await cluster.alarms(a)).filter(({ node }) => node === 'c');
+      return own.some(({ reason }) => reason.includes('stores no further messages')) && own;
+    });
+    t.match(alarms, { length: 1, 0: { code: 'disk-full', remedy: /returns by itself/ } });
+    t.match(await (await cluster.ask(c, '/readyz')).text(), 'the disk of this node is full');
+    if (left === 0) break;
+    await cluster.kill(c);
+    cluster.revive(c);
+  }
+  const { process: child } = c;
+  await backlog.drain(t, a);
+  await cluster.settled();
+  await until('a RECEIPT at node c', async () => (await backlog.send(c, 10).catch(() => 'closed')) === null);
+  await backlog.makeMaster(c);
+  await backlog.drain(t, c);
+  t.equal(c.process, child, 'node c has returned without a start');
+}
+
 if (mayMount()) {
+  t.test('a purge of every fourth message lets SENDs pass again', async (t) => {
+    const backlog = await Backlog.start(t, { nodes: 1, dataBytes: (isShortRun ? 64 : 256) * mebibyte });
+    const { cluster } = backlog;
+    const node = await cluster.master();
+    t.match(await backlog.send(node, Infinity, (number) => number % 4 === 0), /full|limit/);
+    t.match(await lockstep('purge', 'logs', '--admin', `127.0.0.1:${node.adminPort}`), { code: 0 });
+    await until('the alarms for the disk to end', async () =>
+      (await cluster.alarms(node)).every(({ code }) => !code.startsWith('disk-')),
+    );
+    t.equal(await backlog.send(node, 64), null);
+    await backlog.drain(t, node);
+  });
+
+  t.test('a slave with a small disk pauses, and returns when the messages have gone', (t) =>
+    isShortRun ? overfillSmallDisk(t, 32, 1) : overfillSmallDisk(t, 128, 4),
+  );
+
   t.test('only the first of three full disks is enlarged', (t) => enlargeFirstDisk(t, {}));
 
   t.test('a slave catches up with a backlog that has replaced its own', (t) => replaceBacklog(t, {}));
@@ -176,6 +233,10 @@ if (mayMount() && !isShortRun) {
   });
 
   t.test('the slave is killed while it deletes the old backlog', (t) => replaceBacklog(t, {}, () => {}));
+
+  t.test('a paused slave returns to a master of version 0.10.0', async (t) => {
+    await overfillSmallDisk(t, 128, 0, { build: await buildReleased('0.10.0') });
+  });
 
   t.test('slaves of version 0.9.0 are kept from ending, too', async (t) => {
     const build = await buildReleased('0.9.0');

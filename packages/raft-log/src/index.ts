@@ -23,6 +23,7 @@ export { configurationLevel, supportedLevels } from './driver/levels.ts';
 export type { ChannelHandler } from './driver/cluster/cluster.ts';
 export type { LeaderTerm } from './driver/cluster/election-logger.ts';
 export type { DiskMeasurement, DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';
+export { drainReleaseFactor } from './driver/disk-limits/disk-limits.ts';
 export { reserveFileName } from './driver/disk-limits/reserved-disk.ts';
 export { LogDamageError } from './driver/loop/peer-reads.ts';
 export { DivergenceError } from './node/index.ts';

@@ -20,7 +20,7 @@ export function diskAlarms(
   if (pressure === 'none' || reason === null) return [];
   const effect = pressure === 'hard' ? 'SENDs are refused' : 'SENDs are slowed';
   const outlook =
-    pressure === 'hard' ? '; as a slave, it will stop if its space runs out while a majority has room' : '';
+    pressure === 'hard' ? '; as a slave, it will pause if its space runs out while a majority has room' : '';
   const where = role === 'alone' ? '' : ' on every node with this alarm, since each node stores all messages';
   return [
     {
@@ -34,6 +34,16 @@ export function diskAlarms(
     },
   ];
 }
+
+/** The alarm of a node that no longer follows the log. It replaces those for its disk and for the missing master. */
+export const pausedAlarm: AlarmCondition = {
+  code: 'disk-full',
+  severity: 'critical',
+  about: null,
+  reason: 'the disk is full: this node stores no further messages, and serves no clients',
+  remedy: `${fewerMessages}, or enlarge its disk; it returns by itself when the messages and eight times \`journal.segmentBytes\` fit`,
+  isLogged: true,
+};
 
 /** The master's alarms for the slaves because of which it refuses SENDs. */
 export function fullSlaveAlarms(slaves: FullSlaves | null): readonly AlarmCondition[] {
@@ -62,7 +72,7 @@ export function fillingWitnessAlarms(
   }
   const outlook = isNeeded
     ? `SENDs are refused after another ${formatByteCount(leftBytes)}`
-    : 'it stops when its disk is full';
+    : 'it pauses when its disk is full';
   return [{ code: 'disk-filling', severity: 'warning', about: id, reason: `${cause}; ${outlook}`, remedy }];
 }
 

@@ -1,5 +1,6 @@
 import { slavesLimit, witnessLimit } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
+import { drainReleaseFactor } from '@lockstep/raft-log';
 import type { DiskMeasurement, RaftStatus } from '@lockstep/raft-log';
 
 import type { RequestOutcome } from '../requests/request-router.ts';
@@ -12,8 +13,6 @@ const keptBytesMax = 1024 ** 3;
  * master needs less, its own amount applies, because the members usually have the same `journal.segmentBytes`.
  */
 const olderDrain = { share: 3 / 16, bytesMax: 192 * 1024 ** 2 } as const;
-/** A full slave has room again with this multiple of `drainBytes`, so that the refusal does not flap. */
-const releaseFactor = 1.125;
 /** A member that lacks committed entries is absent if it stores none for this long. */
 const standstillMs = 1000;
 /** A new master has heard from nobody. For this long, it assumes that the members follow unless they have died. */
@@ -257,7 +256,7 @@ function roomOfWitness({ ownBytes, freeBytes }: DiskMeasurement): Room {
 function roomOfSlave(measurement: DiskMeasurement, wasFull: boolean, masterDrainBytes: number): Room {
   const { ownBytes, freeBytes, totalBytes } = measurement;
   const { drainBytes = Math.min(olderDrain.share * totalBytes, olderDrain.bytesMax, masterDrainBytes) } = measurement;
-  const isFull = freeBytes <= drainBytes * (wasFull ? releaseFactor : 1);
+  const isFull = freeBytes <= drainBytes * (wasFull ? drainReleaseFactor : 1);
   const utmostBytes = Math.max(0, freeBytes - drainBytes / 2);
   return { ownBytes, leftBytes: isFull ? 0 : freeBytes - drainBytes, utmostBytes };
 }

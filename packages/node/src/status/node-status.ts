@@ -196,6 +196,7 @@ export function readiness(
     if (log.leading) return knowsSettings ? { ready: true, reason: 'master' } : no(unknownSettings);
     return no('this node was elected master but has not heard from a majority of the members recently');
   }
+  if (log.isPaused === true) return no('the disk of this node is full: see its alarm `disk-full`');
   const { leader } = log.raft;
   if (leader === null) return no(whyNoMaster(log, waiting?.forMs ?? null));
   if (ownMemberRole(log) === 'witness') {

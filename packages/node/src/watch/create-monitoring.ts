@@ -24,7 +24,7 @@ import {
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
-import { diskAlarms, fillingWitnessAlarms, fullSlaveAlarms, witnessDiskAlarms } from '../alarms/disk-alarms.ts';
+import { diskAlarms, fillingWitnessAlarms, fullSlaveAlarms, pausedAlarm, witnessDiskAlarms } from '../alarms/disk-alarms.ts';
 import type { AlarmCheck } from '../alarms/types.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
@@ -107,8 +107,9 @@ function createAlarms(
     isWitness: (member) => log.raft?.configuration.witnesses.includes(member) === true,
     finders: [
       () => {
-        const { members, raft, holder, awaited, site, gate } = log.status;
+        const { members, raft, holder, awaited, site, gate, isPaused } = log.status;
         if (gate !== undefined) return gateAlarms(node, gate);
+        if (isPaused === true) return [];
         return memberAlarms({
           node,
           isMaster: broker.isMaster,
@@ -170,6 +171,7 @@ function createAlarmRegistry({ options, log, requests, runner }: NodeParts): Ala
 function createSpaceCheck({ options, log, broker, voterDisks }: NodeParts): AlarmCheck {
   const largest = new LargestQueues(options.clock, broker.status);
   return () => {
+    if (log.isPaused) return [pausedAlarm];
     if (log.isWitness) return witnessDiskAlarms(log.disk.state);
     const { messages, bytes } = broker.status.messageTotals;
     const ofStore = storeAlarms({

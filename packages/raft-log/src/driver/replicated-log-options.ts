@@ -192,6 +192,8 @@ export interface ReplicatedLogStatus {
   readonly removed: boolean;
   /** Left out: neither standby members nor takeovers concern this node. */
   readonly site?: SiteStatus;
+  /** Set while this follower stores no entries, because its disk is full. */
+  readonly isPaused?: true;
   /** Describes what this start has found missing at the end of the journal; left out: nothing. */
   readonly lostEnd?: string;
   /** Sorted by id. */

@@ -187,6 +187,11 @@ export class ReplicatedLog {
     return this.#context.leading;
   }
 
+  /** See `ReplicatedLogStatus.isPaused`. */
+  get isPaused(): boolean {
+    return this.#loop?.room.isPaused === true;
+  }
+
   /** Whether this member has no state machine. The cluster decides that, whatever `options.witness` says. */
   get isWitness(): boolean {
     return this.#loop?.snapshots.isWitness === true;
@@ -237,6 +242,7 @@ export class ReplicatedLog {
       removed: this.#cluster.membership.removed,
       members: this.#cluster.membership.statuses,
       ...(site === null ? {} : { site }),
+      ...(this.isPaused ? { isPaused: true } : {}),
       ...(this.#lostEnd === undefined ? {} : { lostEnd: this.#lostEnd }),
     };
   }

@@ -41,6 +41,8 @@ export class Compaction {
    */
   #counted = new Map<number, Counted>();
   #skippedUntilMs = new Map<number, number>();
+  /** Disk space has been short since compaction was last idle. It does not stop just below the limit. */
+  #isThorough = false;
 
   /**
    * `repair` begins to fetch intact copies of live records from other members. Compaction does not wait for it, because
@@ -56,18 +58,24 @@ export class Compaction {
    * Rewrites or removes some files. Returns false when there was nothing to do. Rejects with StoppedError, or with an
    * error that makes the disk unusable.
    * @param snapshot the newest one on disk. Only records that are dead in it may go, because a start begins with it.
-   * With an offered one, compaction frees all that it can, at full speed.
+   * With an offered one, and when disk space is short, compaction frees all that it can.
    */
   async step(snapshot: DurableSnapshot | OfferedSnapshot): Promise<boolean> {
-    const { storage, log, settings } = this.#context;
+    const { storage, log, settings, diskLimits, raft } = this.#context;
     const isOffered = 'isOffered' in snapshot;
     const isOnDisk = snapshot.index <= (storage.snapshot?.index ?? 0);
     assert(isOffered || isOnDisk, 'compaction relies on a snapshot of this node only when it is on disk');
     const uses = await this.#count(snapshot);
-    const plan = planRewrite(uses, settings.segmentBytes, isOffered);
-    if (plan === null) return false;
+    this.#isThorough ||= isOffered || diskLimits.isShort;
+    const plan = planRewrite(uses, settings.segmentBytes, this.#isThorough);
+    if (plan === null) {
+      this.#isThorough = false;
+      return false;
+    }
     if (this.#context.options.checksInvariants === true) this.#checkNeeded(snapshot, plan.ids);
-    const rate = isOffered ? Infinity : this.#rate(uses);
+    // The limits of a follower refuse nothing, and a large shared disk may be beyond them all the time.
+    const isAwaited = isOffered || (raft?.role === 'leader' ? diskLimits.isShort : diskLimits.lacksDrainRoom);
+    const rate = isAwaited ? Infinity : this.#rate(uses);
     try {
       const isWantedHere = (position: number): boolean => isRecordNeeded(snapshot, position);
       const pace = (done: number): Promise<void> => this.#throttle.pace(done, rate);

@@ -20,6 +20,8 @@ export interface RewritePlan {
 
 /** Minimum share of dead bytes for a rewrite to be worthwhile. */
 const wasteMin = 0.1;
+/** While disk space is short, this share is enough, if it is at least a block. */
+const thoroughWasteMin = { share: 0.02, bytes: 4096 } as const;
 /** Neighbours of a sparse file are rewritten with it if they have at least this share of dead bytes or are small. */
 const neighbourWasteMin = 0.25;
 const filesMax = 64;
@@ -55,7 +57,7 @@ export function planRewrite(
   // other files.
   if (damaged !== undefined) return { why: 'damaged', ids: [damaged.id] };
   if (isThorough || sumOf(uses, 'bytes') > compactionThreshold(uses, segmentBytes)) {
-    const sparsest = indexOfSparsest(uses);
+    const sparsest = indexOfSparsest(uses, isThorough);
     if (sparsest !== null) return { why: 'sparse', ids: withNeighbours(uses, sparsest, segmentBytes) };
   }
   return planOverlapping(uses, segmentBytes) ?? planSmall(uses, segmentBytes);
@@ -66,11 +68,12 @@ function wasteOf({ bytes, liveBytes }: RecordFileUsage): number {
   return (bytes - liveBytes) / bytes;
 }
 
-function indexOfSparsest(uses: readonly RecordFileUsage[]): number | null {
+function indexOfSparsest(uses: readonly RecordFileUsage[], isThorough: boolean): number | null {
   let sparsest: number | null = null;
-  let most = wasteMin;
+  let most = isThorough ? thoroughWasteMin.share : wasteMin;
   uses.forEach((use, i) => {
     if (wasteOf(use) < most) return;
+    if (wasteOf(use) < wasteMin && use.bytes - use.liveBytes < thoroughWasteMin.bytes) return;
     most = wasteOf(use);
     sparsest = i;
   });

@@ -21,6 +21,7 @@ export class StoreMaintenance {
   readonly #scrubThrottle: Throttle;
   readonly #pauses: Throttle;
   #hasWork = true;
+  #wasShort = false;
   /** See `makeRoomFor`. */
   #offered: OfferedSnapshot | null = null;
   /** Called when compaction has nothing more to do. */
@@ -61,6 +62,13 @@ export class StoreMaintenance {
   wake(): void {
     this.#hasWork = true;
     this.#pauses.wake();
+  }
+
+  /** Called periodically. Compaction does more when disk space has become short. */
+  tick(): void {
+    const { isShort } = this.#context.diskLimits;
+    if (isShort && !this.#wasShort) this.wake();
+    this.#wasShort = isShort;
   }
 
   /**

@@ -37,6 +37,11 @@ interface DiskRoom {
   readonly capacityBytes: number;
   /** How much may be written beyond the hard limit until the next check, so that compaction still has enough space. */
   readonly spareBytes: number;
+  /**
+   * How much a follower may write, with the reserve, and still have room to start and to compact. Negative if it lacks
+   * that room.
+   */
+  readonly followBytes: number;
 }
 
 export type DiskLimitsOptions = Pick<ReplicatedLogSettings, 'softLimitBytes' | 'hardLimitBytes'>;
@@ -75,6 +80,10 @@ const allocateBytesPerSecond = 64 * 1024 * 1024;
  * segments for the log, and one for compaction.
  */
 const drainFactor = 1.5;
+/** The master counts a slave that was full as full until it has this multiple of `drainBytes`. */
+export const drainReleaseFactor = 1.125;
+/** A follower keeps this part of the reserve's size free: a segment for compaction, and a little for other files. */
+const followerKeptShare = 9 / 16;
 /** Compaction needs this part of the reserve's size for a new file. */
 const compactionShare = 0.75;
 /**
@@ -93,11 +102,12 @@ export class DiskLimits {
   /** Result of the latest check; null before the first one, and if the size of the disk is unknown. */
   usage: DiskUsage | null = null;
   /** A new object after each check. */
-  room: DiskRoom = { capacityBytes: Infinity, spareBytes: 0 };
+  room: DiskRoom = { capacityBytes: Infinity, spareBytes: 0, followBytes: Infinity };
   readonly #throttle: Throttle;
   readonly #listeners: ((state: DiskState) => void)[] = [];
   #timer: Timer | null = null;
   #checking: Promise<void> = Promise.resolve();
+  #refreshing: Promise<void> | null = null;
   #stopped = false;
 
   constructor(options: DiskLimitsOptions, ports: DiskLimitsPorts) {
@@ -105,7 +115,9 @@ export class DiskLimits {
     this.#ports = ports;
     this.#throttle = new Throttle(ports.clock);
     ports.disk.onReleased(() => {
-      this.room = { ...this.room, spareBytes: 0 };
+      const { followBytes } = this.room;
+      const releasedBytes = followBytes === Infinity ? Infinity : (1 - followerKeptShare) * ports.disk.reserveBytes;
+      this.room = { ...this.room, spareBytes: 0, followBytes: Math.min(followBytes, releasedBytes) };
       this.#setState({ pressure: 'hard', reason: 'the disk is full' });
     });
   }
@@ -117,6 +129,25 @@ export class DiskLimits {
   /** See `DiskMeasurement.drainBytes`. */
   get drainBytes(): number {
     return drainFactor * this.#ports.disk.reserveBytes + this.#ports.snapshotBytes();
+  }
+
+  /** Whether the master counts this disk as full, if this node is a slave. */
+  get lacksDrainRoom(): boolean {
+    const freeBytes = this.room.followBytes + followerKeptShare * this.#ports.disk.reserveBytes;
+    return freeBytes <= drainReleaseFactor * this.drainBytes;
+  }
+
+  /** Whether this disk can be the reason why SENDs are refused. */
+  get isShort(): boolean {
+    return this.#state.pressure === 'hard' || this.lacksDrainRoom;
+  }
+
+  /** Updates `room` before the next check. Never rejects. */
+  refreshRoom(): Promise<void> {
+    this.#refreshing ??= this.#updateRoom()
+      .then(() => {}, this.#ports.failed)
+      .finally(() => (this.#refreshing = null));
+    return this.#refreshing;
   }
 
   /** Called after the pressure has changed. */
@@ -195,7 +226,7 @@ export class DiskLimits {
   }
 
   #roomOf(totalBytes: number, freeBytes: number): DiskRoom {
-    const { reserveBytes, isAllocated } = this.#ports.disk;
+    const { reserveBytes, isAllocated, heldBytes } = this.#ports.disk;
     const { hardLimitBytes } = this.#options;
     const ownBytes = this.#ports.ownBytes();
     const unusedBytes = hardLimitBytes === null ? (1 - limitShare.hard) * totalBytes : 0;
@@ -204,6 +235,7 @@ export class DiskLimits {
     return {
       capacityBytes: totalBytes === Infinity ? Infinity : Math.max(0, ownBytes + freeBytes - unusedBytes),
       spareBytes: Math.max(0, spareBytes),
+      followBytes: totalBytes === Infinity ? Infinity : freeBytes + heldBytes - followerKeptShare * reserveBytes,
     };
   }
 

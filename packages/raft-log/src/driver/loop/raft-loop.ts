@@ -4,6 +4,7 @@ import { entryKind, RaftNode } from '../../node/index.ts';
 import type { Installation, RaftBatch, Standing } from '../../node/index.ts';
 import type { Cluster, LoopMessage } from '../cluster/cluster.ts';
 import type { DriverContext } from '../context.ts';
+import { FollowerRoom } from '../disk-limits/follower-room.ts';
 import { chooseStateMachine, foundingConfiguration, isWitness } from '../membership/founding-configuration.ts';
 import { isTransferMessage } from '../peers/messages.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
@@ -34,6 +35,7 @@ export class RaftLoop {
   readonly raft: RaftNode;
   readonly snapshots: Snapshots;
   readonly proposalDelay: ProposalDelay;
+  readonly room: FollowerRoom;
   readonly #context: DriverContext;
   readonly #cluster: Cluster;
   readonly #ticks: TickTimer;
@@ -60,7 +62,11 @@ export class RaftLoop {
     this.#cluster = cluster;
     this.#ticks = ticks;
     this.#commitIndex = context.appliedIndex;
-    this.snapshots = new Snapshots(context, raft);
+    this.room = new FollowerRoom(context, (leader) => {
+      if (!this.snapshots.isWitness) cluster.requests.askForSnapshot(leader);
+    });
+    this.snapshots = new Snapshots(context, raft, this.room);
+    cluster.requests.onSnapshotWanted = (peer, lastIndex) => void this.snapshots.sendFresh(peer, lastIndex);
     this.proposalDelay = new ProposalDelay(context, raft);
     this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.noteReleased(position));
     this.#peerReads = new PeerReads(context, this.snapshots);
@@ -75,6 +81,7 @@ export class RaftLoop {
     }
     if (message.type === 'appendReply') this.#replicationTimes.noteReply(message);
     else if (message.type !== 'append') this.#cluster.electionLogger.observe(message);
+    else if (!this.room.admit(message.entries)) return;
     this.#context.input({ type: 'receive', message });
   }
 
@@ -94,6 +101,7 @@ export class RaftLoop {
     }
     if (context.isStopped) return;
     this.snapshots.tick();
+    this.room.tick();
     this.#bytesUntilSnapshotCheck = 0;
     context.requestTurn();
   }
@@ -235,11 +243,13 @@ export class RaftLoop {
     // A leader's first entry follows all entries that were committed before its term. So once an entry of this term is
     // applied, all of those are applied too (Raft §8).
     const leading = !isFenced && role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
-    const leader = isFenced ? null : raft.leader;
+    // The state of a paused follower stands still, so the node behaves like one that is cut off.
+    const isCutOff = isFenced || (this.room.isPaused && role !== 'leader');
+    const leader = isCutOff ? null : raft.leader;
     if (before.leading === leading && before.role === role && before.leader === leader && before.term === term) return;
     this.#leadership = { leading, role, leader, term };
     context.isLeadershipReported = leading;
-    if (!isFenced) this.#cluster.electionLogger.logChange(this.#leadership);
+    if (!isCutOff) this.#cluster.electionLogger.logChange(this.#leadership);
     if (before.role === 'leader' && !isSameLeadership) this.snapshots.stopLeading();
     // A new cluster begins at feature level 1. The level rises before the state machine learns that it leads, and so
     // before its first proposal: no client is ever served at level 1.

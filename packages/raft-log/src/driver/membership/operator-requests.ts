@@ -115,6 +115,8 @@ export class OperatorRequests {
   readonly questions: ApplicationQuestions;
   /** Serves the requests about standby members. */
   onStandbyRequest: (request: unknown) => Promise<unknown> = async () => null;
+  /** Serves `askForSnapshot`. `lastIndex`: the end of that member's log. */
+  onSnapshotWanted: (peer: NodeId, lastIndex: number) => void = () => {};
   readonly #context: DriverContext;
   readonly #membership: MembershipDriver;
   readonly #reads: PendingReads;
@@ -188,6 +190,12 @@ export class OperatorRequests {
     void this.#requests.ask(peer, { type: 'redial', to: this.#context.options.node }, pingMs);
   }
 
+  /** See `FollowerRoom`. Versions up to 0.10.0 refuse the request, and send a snapshot only when their log has moved on. */
+  askForSnapshot(leader: NodeId): void {
+    const { options, storage } = this.#context;
+    void this.#requests.ask(leader, { type: 'snapshot', to: options.node, lastIndex: storage.lastIndex }, pingMs);
+  }
+
   receive(message: RequestMessage, from: NodeId): void {
     this.#requests.receive(message, from);
   }
@@ -238,7 +246,7 @@ export class OperatorRequests {
    * Handles another member's request; never rejects. It is not forwarded again: a member that does not lead says so.
    */
   async #serve(request: unknown): Promise<unknown> {
-    const { type, question, leader, to = null, change } = isObject(request) ? request : {};
+    const { type, question, leader, to = null, change, lastIndex } = isObject(request) ? request : {};
     if (type === 'ping') return true;
     if (type === 'redial' && isNodeId(to)) {
       this.#context.transport!.redial(to);
@@ -248,6 +256,10 @@ export class OperatorRequests {
     if (type === 'members') return this.#viewHere();
     if (type === 'own') return this.questions.serve({ type, question, leader: leader === true });
     if (!this.#leads) return noLeader;
+    if (type === 'snapshot' && isNodeId(to) && isCount(lastIndex)) {
+      this.onSnapshotWanted(to, lastIndex);
+      return true;
+    }
     if (type === 'transfer' && (to === null || isNodeId(to))) return this.#transferHere(to);
     if (type === 'change' && isChange(change)) return this.#changeHere(change);
     return refusal('this node does not know this request');

@@ -1,7 +1,8 @@
-import { isOutOfSpace } from '@lockstep/kernel';
+import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { StoreMaintenance } from '../compaction/store-maintenance.ts';
 import type { DriverContext } from '../context.ts';
+import type { FollowerRoom } from '../disk-limits/follower-room.ts';
 import { LiveSet } from '../live-set.ts';
 import type { SnapshotMessage, SnapshotOffer, SnapshotPiece } from '../peers/messages.ts';
 import type { RecordFetcher } from '../records/record-fetcher.ts';
@@ -33,6 +34,9 @@ interface Incoming {
   hasMadeRoom: boolean;
 }
 
+/** After a snapshot did not fit, offers get no reply for this long. The leader repeats them for ten seconds. */
+const fullDiskPauseMs = 5000;
+
 /**
  * Receives a snapshot: first its file, piece by piece, then the live records that this node lacks. Until both are
  * complete, this node's own state is unchanged, so it keeps its vote. An interrupted transfer resumes when the same
@@ -43,6 +47,7 @@ export class SnapshotDownload {
   readonly #context: DriverContext;
   readonly #fetcher: RecordFetcher;
   readonly #maintenance: Pick<StoreMaintenance, 'makeRoomFor'>;
+  readonly #room: Pick<FollowerRoom, 'pause'>;
   readonly #levelLogger: LevelLogger;
   readonly #onArrived: (snapshot: DownloadedSnapshot) => void;
   #incoming: Incoming | null = null;
@@ -50,18 +55,21 @@ export class SnapshotDownload {
   #isBusy = false;
   /** The last snapshot that only a newer program can read; further offers of it are ignored. */
   #unreadable: Pick<Incoming, 'from' | 'offer'> | null = null;
+  #ignoresOffersUntilMs = -Infinity;
 
   /** `onArrived` gets each complete snapshot. It then owns the receiver, and must call `concluded` at the end. */
   constructor(
     context: DriverContext,
     fetcher: RecordFetcher,
     maintenance: Pick<StoreMaintenance, 'makeRoomFor'>,
+    room: Pick<FollowerRoom, 'pause'>,
     levelLogger: LevelLogger,
     onArrived: (snapshot: DownloadedSnapshot) => void,
   ) {
     this.#context = context;
     this.#fetcher = fetcher;
     this.#maintenance = maintenance;
+    this.#room = room;
     this.#levelLogger = levelLogger;
     this.#onArrived = onArrived;
   }
@@ -91,6 +99,7 @@ export class SnapshotDownload {
     // An offer of the unreadable snapshot gets no reply. After a refusal the leader would soon offer the snapshot
     // again, whereas without a reply it waits for `offerAgainMs`.
     if (this.#unreadable !== null && isSame(this.#unreadable, offer, from)) return;
+    if (this.#context.clock.monotonicMs() < this.#ignoresOffersUntilMs) return;
     const current = this.#incoming;
     const same = current !== null && isSame(current, offer, from);
     if (this.#isBusy) {
@@ -210,17 +219,30 @@ export class SnapshotDownload {
   }
 
   async #downloadRecords(incoming: Incoming, missing: LiveSet, live: LiveSet): Promise<DownloadResult> {
-    const makeRoom = async (bytes: number): Promise<void> => {
-      if (incoming.hasMadeRoom || (await this.#context.diskLimits.hasRoomFor(bytes))) return;
-      await this.#deleteUnlisted(incoming, live);
-    };
+    const { storage, settings } = this.#context;
+    const makeRoom = (bytes: number): Promise<void> => this.#makeRoom(incoming, live, bytes, 0);
     try {
-      return await this.#fetcher.download(missing, live, incoming.from, makeRoom);
+      const result = await this.#fetcher.download(missing, live, incoming.from, makeRoom);
+      // The installation copies these records, and then deletes the log. So it may borrow the room for compaction.
+      const keptBytes = storage.countKeptBytes({ committedIndex: this.#context.appliedIndex, live });
+      if (keptBytes > 0) await this.#makeRoom(incoming, live, keptBytes, settings.segmentBytes);
+      return result;
     } catch (error) {
       // A quota, or a disk of unknown size, shows only now that it is full. The next attempt finds more room.
       if (isOutOfSpace(error) && !incoming.hasMadeRoom) void this.#deleteUnlisted(incoming, live);
       throw error;
     }
+  }
+
+  /** @throws DiskError if the write would take more than `borrowedBytes` of the room that a follower keeps */
+  async #makeRoom(incoming: Incoming, live: LiveSet, bytes: number, borrowedBytes: number): Promise<void> {
+    const { diskLimits } = this.#context;
+    if (await diskLimits.hasRoomFor(bytes)) return;
+    if (!incoming.hasMadeRoom) await this.#deleteUnlisted(incoming, live);
+    await diskLimits.refreshRoom();
+    if (bytes - borrowedBytes <= diskLimits.room.followBytes) return;
+    this.#room.pause(bytes);
+    throw new DiskError('ENOSPC', 'write', 'records');
   }
 
   async #deleteUnlisted(incoming: Incoming, live: LiveSet): Promise<void> {
@@ -237,6 +259,7 @@ export class SnapshotDownload {
   async #handleFullDisk(): Promise<void> {
     const current = this.#incoming;
     this.#context.log.warn('not enough disk space for the snapshot from the leader');
+    this.#ignoresOffersUntilMs = this.#context.clock.monotonicMs() + fullDiskPauseMs;
     try {
       await this.#abandon();
       this.#isBusy = false;

@@ -49,6 +49,10 @@ export class SnapshotSender {
     return held;
   }
 
+  isSendingTo(peer: NodeId): boolean {
+    return this.#transfers.has(peer);
+  }
+
   /** Called when the peer is reachable again: messages in flight may be lost. */
   onReconnect(peer: NodeId): void {
     const transfer = this.#transfers.get(peer);

@@ -95,21 +95,28 @@ export class SnapshotTaker {
    * A witness replaces the released part of its log with an empty snapshot, a shape.
    */
   takeIfDue(): void {
-    const { appliedIndex, live, diskLimits, settings, storage } = this.#context;
+    const { appliedIndex, live, diskLimits, settings } = this.#context;
     if (this.#releasedIndex !== null) {
       const index = Math.min(this.#releasedIndex, appliedIndex);
       const bytes = Math.min(releasedBytesMax, settings.snapshotBytes);
       if (index > this.#raft.snapshotIndex && this.#isDue(bytes, index)) void this.#take(index, new LiveSet());
       return;
     }
-    const { pressure } = diskLimits.state;
-    // A large snapshot (of a long queue) is not written again before the log has grown by its size.
-    const bytes = Math.max(
-      settings.snapshotBytes / (pressure === 'hard' ? hardPressureDivisor : 1),
-      storage.snapshot?.bytes ?? 0,
-    );
-    const isUrgent = pressure !== 'none' && live.size <= this.durableSnapshot.live.size / 2;
-    if (this.#isDue(isUrgent ? 0 : bytes, appliedIndex)) void this.#take(appliedIndex, live);
+    const { isShort, state } = diskLimits;
+    const isUrgent = state.pressure !== 'none' && live.size <= this.durableSnapshot.live.size / 2;
+    if (this.#isDue(isUrgent ? 0 : this.#dueBytes(isShort), appliedIndex)) void this.#take(appliedIndex, live);
+  }
+
+  /** Takes a snapshot if one would be due on a nearly full disk. Never rejects. */
+  async takeIfUseful(): Promise<void> {
+    const { appliedIndex, live } = this.#context;
+    if (this.#isDue(this.#dueBytes(true), appliedIndex)) await this.#take(appliedIndex, live);
+  }
+
+  /** A large snapshot (of a long queue) is not written again before the log has grown by its size. */
+  #dueBytes(isShort: boolean): number {
+    const { settings, storage } = this.#context;
+    return Math.max(settings.snapshotBytes / (isShort ? hardPressureDivisor : 1), storage.snapshot?.bytes ?? 0);
   }
 
   /**

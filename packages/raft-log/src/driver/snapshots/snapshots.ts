@@ -3,6 +3,7 @@ import type { LogPosition, NodeId } from '@lockstep/kernel';
 import type { HardState, Installation, RaftNode } from '../../node/index.ts';
 import { StoreMaintenance } from '../compaction/store-maintenance.ts';
 import type { DriverContext } from '../context.ts';
+import type { FollowerRoom } from '../disk-limits/follower-room.ts';
 import { LiveSet } from '../live-set.ts';
 import { isWitness } from '../membership/founding-configuration.ts';
 import type { RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
@@ -47,7 +48,7 @@ export class Snapshots {
   /** The search for missing records begins when this entry is applied; Infinity: it has begun. */
   #recoveryIndex: number;
 
-  constructor(context: DriverContext, raft: RaftNode) {
+  constructor(context: DriverContext, raft: RaftNode, room: Pick<FollowerRoom, 'pause'>) {
     const { options, clock, storage, members } = context;
     const repair = (positions: readonly number[]): Promise<unknown> => this.readPayloads(positions);
     this.#context = context;
@@ -67,7 +68,7 @@ export class Snapshots {
       this.#reportSnapshot();
     });
     this.#maintenance = new StoreMaintenance(context, () => this.taker.kept, repair);
-    this.#download = new SnapshotDownload(context, this.#fetcher, this.#maintenance, this.#levelLogger, (one) =>
+    this.#download = new SnapshotDownload(context, this.#fetcher, this.#maintenance, room, this.#levelLogger, (one) =>
       this.#onArrived(one),
     );
     storage.setLogRetention(() => this.#heldIndex);
@@ -88,6 +89,15 @@ export class Snapshots {
     this.#hasSent = true;
     this.#levelLogger.checkPeer(peer, this.taker.durableSnapshot.live.size);
     void this.#sender.begin(peer, this.#raft.term);
+  }
+
+  /** Sends a recent snapshot to a follower that has no room for the log, if the snapshot is beyond `lastIndex`. */
+  async sendFresh(peer: NodeId, lastIndex: number): Promise<void> {
+    const context = this.#context;
+    if (this.isWitness || !context.leading || !context.members.peers.has(peer)) return;
+    await this.taker.takeIfUseful();
+    const isAhead = (context.storage.snapshot?.index ?? 0) > lastIndex;
+    if (context.leading && isAhead && !this.#sender.isSendingTo(peer)) this.send(peer);
   }
 
   receive(message: SnapshotMessage | RecordsMessage, from: NodeId): void {
@@ -161,6 +171,7 @@ export class Snapshots {
   tick(): void {
     if (this.#hasSent) this.#tickSending();
     this.#download.tick();
+    this.#maintenance.tick();
     this.#fetcher.tick();
     this.#recoverIfDue();
   }

@@ -97,6 +97,11 @@ export class Storage {
     return this.#bytesSinceSnapshot;
   }
 
+  /** Size of the entries that are queued for the disk. */
+  get unwrittenBytes(): number {
+    return this.#unwritten.bytesAbove(0);
+  }
+
   /** Approximate size of log, record store and snapshot on disk. */
   get diskBytes(): number {
     const log = this.#journal.index.segments.reduce((sum, { end }) => sum + end, 0);
@@ -365,6 +370,15 @@ export class Storage {
       const release = await segmentMove;
       release();
     }
+  }
+
+  /** How much `installSnapshot` copies from the log, at most. */
+  countKeptBytes({ committedIndex, live }: KeptRecords): number {
+    let bytes = 0;
+    let position = live.next(this.#journal.index.firstIndex);
+    for (; position !== null && position <= committedIndex; position = live.next(position + 1))
+      bytes += this.reader.recordBytes(position);
+    return bytes;
   }
 
   /** Copies committed live records to the record store before the log is reset. */

@@ -22,7 +22,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
       installSnapshot: () => new Promise<void>((resolve) => (done = resolve)),
     },
   });
-  const snapshots = new Snapshots(context, {} as RaftNode);
+  const snapshots = new Snapshots(context, {} as RaftNode, { pause() {} });
   const configuration = { index: 0, configuration: configurationOf([]) };
   const installed = snapshots.install({ index: 7, term: 1, configuration }, null);
   await runCallbacks();
