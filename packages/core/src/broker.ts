@@ -60,7 +60,7 @@ export class Broker {
   readonly edge: Edge;
   readonly status: StatusReader;
   /** The logical broker's time, for timestamps. A slave follows the master's messages. */
-  readonly time: Pick<BrokerTime, 'now' | 'aheadMs'>;
+  readonly time: Pick<BrokerTime, 'now' | 'aheadMs' | 'setOtherClocks'>;
   readonly #replica: Replica;
   readonly #time: BrokerTime;
   /** What all masterships of this process have in common. */

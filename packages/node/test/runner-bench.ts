@@ -144,6 +144,7 @@ export class RunnerBench {
         dead: new Set(),
         otherStateHolders: this.otherStateHolders,
         isSilent: () => false,
+        voterClocks: { current: { timesMs: [], neededCount: 0 }, refresh: async () => {} },
         isMember: (node) => this.isMember(node),
         notifyCommits() {},
       }),

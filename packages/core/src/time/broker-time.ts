@@ -16,6 +16,8 @@ const aheadMaxMs = 600_000;
 const lagMaxMs = 2000;
 /** 2026-01-01. An earlier wall clock was never set. */
 const clockMinMs = 1_767_225_600_000;
+/** Two clocks that differ by less than this agree. */
+const toleranceMs = 2000;
 /** A time without a master counts as an outage from this length on. A fail-over takes less. */
 const outageMinMs = 60_000;
 
@@ -45,6 +47,9 @@ export interface MastershipGap {
  * cold start if it was more than ten minutes ahead, which corrects an earlier wrong clock. The other nodes follow such
  * a decrease at once. If a slave knows that its time is ahead of its master's, it subtracts the difference when it
  * becomes master.
+ *
+ * The master's wall clock counts only as far as a majority of the voters confirms it. Suppose that a, b and c show
+ * 14:00, 12:00 and 12:01. After a cold start, a begins at 12:01, or at 12:00 if c is down, and does not drift to 14:00.
  */
 export class BrokerTime {
   readonly #clocks: BrokerClocks;
@@ -64,6 +69,11 @@ export class BrokerTime {
   #expectedMs = -Infinity;
   /** The last time at which a master is known to have existed, by the monotonic clock. */
   #ledAtMs = 0;
+  /**
+   * The other voters' clocks, minus the monotonic clock. With this node, a majority shows at least `atLeastMs`, and a
+   * majority shows at most `atMostMs`. Null: no such clock is known.
+   */
+  #others: { readonly earliestMs: number; readonly atLeastMs: number; readonly atMostMs: number } | null = null;
 
   constructor(clocks: BrokerClocks) {
     this.#clocks = clocks;
@@ -81,7 +91,7 @@ export class BrokerTime {
     }
     if (this.#leads) {
       const slewMs = slew * passedMs;
-      const behindMs = wallMs() - (this.#nowMs + passedMs);
+      const behindMs = this.#confirmedWallMs(this.#nowMs + passedMs) - (this.#nowMs + passedMs);
       this.#nowMs += passedMs + Math.max(-slewMs, Math.min(slewMs, behindMs));
     } else {
       const waitMs = Math.min(this.#aheadOfMasterMs, followingSlew * passedMs);
@@ -90,6 +100,37 @@ export class BrokerTime {
       this.#nowMs += passedMs - waitMs;
     }
     return Math.floor(this.#nowMs);
+  }
+
+  /** `timesMs`: what the wall clocks of other voters show now. `neededCount` voters form a majority with this node. */
+  setOtherClocks(timesMs: readonly number[], neededCount: number): void {
+    this.now();
+    const offsets = timesMs.filter((ms) => ms >= clockMinMs).map((ms) => ms - this.#readAtMs);
+    const sorted = offsets.toSorted((a, b) => a - b);
+    const count = Math.min(neededCount, sorted.length);
+    this.#others =
+      count === 0 ? null : { earliestMs: sorted[0]!, atLeastMs: sorted.at(-count)!, atMostMs: sorted[count - 1]! };
+  }
+
+  /** The point on the way from `fromMs` to this node's wall clock up to which a majority agrees. */
+  #confirmedWallMs(fromMs: number): number {
+    const wallMs = this.#clocks.wallMs();
+    const others = this.#others;
+    if (others === null) return wallMs;
+    if (wallMs > fromMs) return Math.min(wallMs, Math.max(fromMs, this.#readAtMs + others.atLeastMs + toleranceMs));
+    return Math.max(wallMs, Math.min(fromMs, this.#readAtMs + others.atMostMs - toleranceMs));
+  }
+
+  /**
+   * The time after a cold start: the earliest set clock of a majority. The clock of another node takes the time no
+   * further back than `loggedMs`, since that much time has already passed for the messages.
+   */
+  #coldStartMs(ownMs: number, loggedMs: number): number {
+    if (this.#others === null) return ownMs;
+    const isOwnSet = ownMs >= clockMinMs;
+    const otherMs = Math.floor(this.#readAtMs + (isOwnSet ? this.#others.atLeastMs : this.#others.earliestMs));
+    if (!isOwnSet) return Math.max(otherMs, loggedMs);
+    return ownMs <= otherMs + toleranceMs ? ownMs : Math.min(ownMs, Math.max(otherMs, loggedMs));
   }
 
   /** This node attaches to a master, which replies with its time. */
@@ -120,9 +161,10 @@ export class BrokerTime {
   startMastership(openedMs: number, loggedMs: number = openedMs): MastershipGap {
     // As a slave, this node may have been ahead of the last master. If it kept that lead, delays and times to live
     // would end too soon.
-    const nowMs = this.now() - Math.floor(this.#sureLeadMs);
+    const ownMs = this.now() - Math.floor(this.#sureLeadMs);
     this.#sureLeadMs = 0;
     const wasKnown = this.#isKnown;
+    const nowMs = wasKnown ? ownMs : this.#coldStartMs(ownMs, loggedMs);
     this.#isKnown = true;
     this.#leads = true;
     if (!wasKnown && nowMs >= clockMinMs && loggedMs - nowMs > aheadMaxMs)

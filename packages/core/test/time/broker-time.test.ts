@@ -124,3 +124,35 @@ t.test('the time goes back only as far as a master’s did, and is at most 10 % 
     }),
   );
 });
+
+const today = Date.UTC(2027, 0, 5);
+const hour = day / 24;
+
+t.test('after a cold start, the time is the earliest set clock of a majority', async (t) => {
+  const startWith = (ownMs: number, othersMs: readonly number[]): number => {
+    const { time } = new Clocks(ownMs);
+    time.setOtherClocks(othersMs, 1);
+    time.startMastership(today - hour);
+    return time.now();
+  };
+  t.equal(startWith(today + 2 * hour, [today]), today, 'the own clock is ahead');
+  t.equal(startWith(today, [today + 2 * hour]), today, 'the other clock is ahead');
+  t.equal(startWith(today, [today - day, today]), today, 'two of three clocks agree');
+  t.equal(startWith(today, [today - day]), today - hour, 'another clock does not set the time of the log back');
+  t.equal(startWith(today, [0]), today, 'the other clock was never set');
+  t.equal(startWith(0, [today + day, today]), today, 'the own clock was never set');
+});
+
+t.test('the time drifts towards the clock of the master only as far as a majority agrees', async (t) => {
+  const driftWith = (ownMs: number, othersMs: readonly number[]): number => {
+    const clocks = new Clocks(ownMs);
+    clocks.time.setFromMaster(today);
+    clocks.time.setOtherClocks(othersMs, 1);
+    clocks.time.startMastership(today);
+    return clocks.pass(day) - day - today;
+  };
+  t.equal(driftWith(today + hour, [today, today]), 2000);
+  t.equal(driftWith(today - hour, [today]), -2000);
+  t.equal(driftWith(today + hour, [today, today + hour]), hour);
+  t.equal(driftWith(today + hour, []), hour, 'a single node');
+});

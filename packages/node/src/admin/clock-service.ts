@@ -14,7 +14,7 @@ export interface ClockServicePorts {
     readonly isMaster: boolean;
     readonly setTime: Broker['setTime'];
     readonly replica: Pick<Replica, 'expiringMessages'>;
-    readonly time: Broker['time'];
+    readonly time: Pick<Broker['time'], 'now' | 'aheadMs'>;
   };
   /** Schedules a turn. */
   readonly wake: () => void;

@@ -3,6 +3,7 @@ import { alignedDelay } from '@lockstep/kernel';
 import type { Connection, NodeId, Timer } from '@lockstep/kernel';
 
 import { ActiveNodes } from './active-nodes.ts';
+import { ClockComparison } from './clock-comparison.ts';
 import { NodeChannels } from '../channel/node-channels.ts';
 import type { RunnerOptions } from '../runner/runner-options.ts';
 import { NodeLeases } from './node-leases.ts';
@@ -22,6 +23,7 @@ export class MasterService {
   readonly #channels: NodeChannels;
   readonly #leases: NodeLeases;
   readonly #activeNodes: ActiveNodes;
+  readonly #clocks: ClockComparison;
   #windowBytes: number;
   /** Why the limit is reduced; empty if it is not. */
   #windowReason = '';
@@ -55,6 +57,7 @@ export class MasterService {
         wake();
       },
     });
+    this.#clocks = new ClockComparison(options);
     this.#activeNodes = new ActiveNodes((nodes) => options.log().notifyCommits(nodes));
     this.#channels = new NodeChannels({
       clock,
@@ -79,6 +82,7 @@ export class MasterService {
     const { broker, log } = this.#options;
     this.#isLeading = true;
     this.#wereAwaitedSilent = false;
+    this.#clocks.update();
     for (const node of broker.startMastership(log()).awaitedNodes) this.#startLease(node);
     this.#scheduleCheck();
   }
@@ -206,6 +210,7 @@ export class MasterService {
     this.#silentNodes = silent;
     this.#checkAwaitedNodes();
     this.#checkRemovedNodes();
+    this.#clocks.check();
     this.onCheck();
     this.#scheduleCheck();
   }

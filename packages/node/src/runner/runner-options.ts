@@ -19,6 +19,7 @@ export interface RunnerLog
       | 'readPayloads'
       | 'progress'
       | 'isWitness'
+      | 'voterClocks'
     > {
   readonly raft: { readonly persistedIndex: number; readonly isInContact: boolean } | null;
   readonly otherStateHolders: readonly NodeId[];

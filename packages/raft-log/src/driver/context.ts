@@ -105,6 +105,11 @@ export class DriverContext {
     this.requestTurn();
   }
 
+  /** The wall clock, as other members are told it. */
+  get wholeWallMs(): number {
+    return Math.max(0, Math.floor(this.clock.wallMs()));
+  }
+
   /** This node may not serve. */
   get isFenced(): boolean {
     return this.isSiteFenced || this.isGated;

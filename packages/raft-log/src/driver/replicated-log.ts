@@ -5,6 +5,7 @@ import type { ProposeRefusal, RaftNode, Standing } from '../node/index.ts';
 import { Cluster } from './cluster/cluster.ts';
 import type { ChannelHandler } from './cluster/cluster.ts';
 import type { LeaderHistory } from './cluster/election-logger.ts';
+import type { VoterClocks } from './cluster/voter-clocks.ts';
 import { DriverContext } from './context.ts';
 import type { History, RemovedEntries } from './history.ts';
 import type { DiskLimits } from './disk-limits/disk-limits.ts';
@@ -125,6 +126,10 @@ export class ReplicatedLog {
     const replicated = new ReplicatedLog(options);
     await replicated.#open(options);
     return replicated;
+  }
+
+  get voterClocks(): Pick<VoterClocks, 'current' | 'refresh'> {
+    return this.#cluster.voterClocks;
   }
 
   get leaders(): LeaderHistory {

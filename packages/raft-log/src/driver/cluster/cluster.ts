@@ -32,6 +32,7 @@ import { DivergentPeers } from './divergent-peers.ts';
 import { ElectionLogger, LeaderHistory } from './election-logger.ts';
 import { LeadershipTransferWait } from './leadership-transfer-wait.ts';
 import { PendingReads } from './pending-reads.ts';
+import { VoterClocks } from './voter-clocks.ts';
 
 export type ChannelHandler = (connection: Connection, from: NodeId, kind: ChannelKind) => void;
 /** The messages that only a member handles. */
@@ -63,6 +64,7 @@ export class Cluster {
   readonly gate: RestoreGate;
   readonly takeovers: Takeovers;
   readonly leaders: LeaderHistory;
+  readonly voterClocks: VoterClocks;
   readonly electionLogger: ElectionLogger;
   /** Identifies this process. */
   readonly run: string;
@@ -113,6 +115,7 @@ export class Cluster {
     this.site = new SiteWatch(context, lag, async (to) => (await ask(to, { serves: true })) === true);
     this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
+    this.voterClocks = new VoterClocks(context, this.requests);
     this.restoredMembers = new RestoredMembers(context, this.requests);
     const { requests, membership, site: watch } = this;
     this.takeovers = new Takeovers(context, { ...reopening, requests, membership, watch, lag });
@@ -243,7 +246,7 @@ export class Cluster {
       level: members.level,
       ...(options.holdsLevel === true && ({ holdsLevel: true } as const)),
       run: this.run,
-      ...(raft !== null && { logEnd: raft.persistedIndex }),
+      ...(raft !== null && { logEnd: raft.persistedIndex, clockMs: this.#context.wholeWallMs }),
       condition: { role: this.#role, restore: this.gate.phase, isStandby: members.isStandby(true) },
     };
     return notice === undefined ? local : { ...local, takeover: notice };
@@ -274,6 +277,7 @@ export class Cluster {
       },
       authenticated: (hello) => {
         this.#markAlive(hello.node);
+        this.voterClocks.noteHello(hello);
         membership.authenticated(hello);
         bootstrap.handleHello(hello);
       },

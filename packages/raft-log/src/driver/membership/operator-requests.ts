@@ -248,6 +248,7 @@ export class OperatorRequests {
   async #serve(request: unknown): Promise<unknown> {
     const { type, question, leader, to = null, change, lastIndex } = isObject(request) ? request : {};
     if (type === 'ping') return true;
+    if (type === 'clock') return this.#context.wholeWallMs;
     if (type === 'redial' && isNodeId(to)) {
       this.#context.transport!.redial(to);
       return true;

@@ -74,6 +74,8 @@ export interface LocalIdentity {
   readonly condition?: NodeCondition;
   /** The index of the last entry on the node's disk. It follows the condition. Versions before 0.10 leave it out. */
   readonly logEnd?: number;
+  /** The node's wall clock, in milliseconds since the epoch. It follows `logEnd`. Versions before 0.11 leave it out. */
+  readonly clockMs?: number;
   /** The takeover that has made or replaced the node's cluster; left out: none. */
   readonly takeover?: TakeoverNotice;
   /**
@@ -237,9 +239,9 @@ const standbyBit = 16;
 const holdBit = 32;
 
 /**
- * The extension of a hello: a notice, the condition, and the end of the log. Each program ignores the bytes that it does
- * not know: below feature level 5 the whole extension, below `conditionLevel` everything after the notice, below
- * version 0.10 everything after the condition, and this program everything after the end of the log.
+ * The extension of a hello: a notice, the condition, the end of the log, and the clock. Each program ignores the bytes
+ * that it does not know: below feature level 5 the whole extension, below `conditionLevel` everything after the notice,
+ * below version 0.10 everything after the condition, and below 0.11 everything after the end of the log.
  */
 function writeExtension(hello: PeerHello): Uint8Array {
   const notice = writeNotice(hello);
@@ -249,10 +251,12 @@ function writeExtension(hello: PeerHello): Uint8Array {
   const writer = new Writer()
     .raw(notice ?? Uint8Array.of(noNoticeTag))
     .byte(condition | (hello.holdsLevel ? holdBit : 0));
-  const extension = writer.done();
-  // A long notice leaves no room, since the length of the extension is one byte.
-  const hasRoom = extension.length + Float64Array.BYTES_PER_ELEMENT <= textBytesMax;
-  return hello.logEnd !== undefined && hasRoom ? writer.wholeNumber(hello.logEnd).done() : extension;
+  for (const value of [hello.logEnd, hello.clockMs]) {
+    // A long notice leaves no room, since the length of the extension is one byte.
+    if (value === undefined || writer.done().length + Float64Array.BYTES_PER_ELEMENT > textBytesMax) break;
+    writer.wholeNumber(value);
+  }
+  return writer.done();
 }
 
 function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
@@ -267,7 +271,7 @@ function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
 function readExtension(
   bytes: Uint8Array,
   leaderText: string,
-): Pick<PeerHello, 'takeover' | 'replaces' | 'condition' | 'holdsLevel' | 'logEnd'> {
+): Pick<PeerHello, 'takeover' | 'replaces' | 'condition' | 'holdsLevel' | 'logEnd' | 'clockMs'> {
   const reader = new Reader(bytes);
   const notice = readNotice(reader, leaderText);
   if (notice === null) return {};
@@ -276,11 +280,14 @@ function readExtension(
   if (!reader.isValid || role === undefined) return notice;
   const condition = { role, restore: phases[(byte >> 2) & 3]!, isStandby: (byte & standbyBit) !== 0 };
   const logEnd = reader.wholeNumber();
+  const hasLogEnd = reader.isValid;
+  const clockMs = reader.wholeNumber();
   return {
     ...notice,
     condition,
     ...((byte & holdBit) !== 0 && { holdsLevel: true }),
-    ...(reader.isValid && { logEnd }),
+    ...(hasLogEnd && { logEnd }),
+    ...(reader.isValid && { clockMs }),
   };
 }
 
