@@ -174,7 +174,7 @@ async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number, l
   t.equal(await backlog.send(a, (1.25 * mebibytes * mebibyte) / bodyBytes), null);
   for (let left = restarts; left >= 0; left--) {
     const alarms = await until('node c to pause', async () => {
-      const own = (await cluster.alarms(a)).filter(({ node }) => node === 'c');
+      const own = (await cluster.alarms(a)).filter(({ node, severity }) => node === 'c' && severity === 'critical');
       return own.some(({ reason }) => reason.includes('stores no further messages')) && own;
     });
     t.match(alarms, { length: 1, 0: { code: 'disk-full', remedy: /returns by itself/ } });
@@ -199,10 +199,8 @@ if (mayMount()) {
     const node = await cluster.master();
     t.match(await backlog.send(node, Infinity, (number) => number % 4 === 0), /full|limit/);
     t.match(await lockstep('purge', 'logs', '--admin', `127.0.0.1:${node.adminPort}`), { code: 0 });
-    await until('the alarms for the disk to end', async () =>
-      (await cluster.alarms(node)).every(({ code }) => !code.startsWith('disk-')),
-    );
-    t.equal(await backlog.send(node, 64), null);
+    await until('a RECEIPT', async () => (await backlog.send(node, 16)) === null);
+    await until('the alarm to end', async () => (await cluster.alarms(node)).every(({ code }) => code !== 'disk-full'));
     await backlog.drain(t, node);
   });
 

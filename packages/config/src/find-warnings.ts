@@ -3,8 +3,6 @@ import {
   DestinationPattern,
   hasWildcard,
   parsePolicyPattern,
-  policyKeyNames,
-  policyKeys,
 } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
 import {
@@ -36,6 +34,7 @@ import type { LinkValues } from './link-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import { getIn } from './sources.ts';
 import type { MergedSources } from './sources.ts';
+import { findUnusedKeys } from './unused-policy-keys.ts';
 import type { YamlFile } from './yaml-file.ts';
 import { forEachHost } from './host-schema.ts';
 
@@ -71,7 +70,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   warnings.push(
     ...findUnreachableQueues(values),
     ...findLoneAliasStreams(values),
-    ...findUnusedForwardKeys(values, merged),
+    ...findUnusedKeys(values, merged),
   );
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
   if (weakHashes !== null) warnings.push({ path: ['users'], given: '', allowed: weakHashes });
@@ -103,7 +102,9 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
 /** Finds entries in which `deleteIdle` and `deleteIdleQueues` have no effect without each other. */
 function findUnusedIdleTimes({ destinations = [] }: ConfigValues): Finding[] {
   const virtualQueues = DestinationPattern.parse(virtualTopicQueueName('*', allVirtualTopics))!;
-  return destinations.flatMap(({ match, glob, deleteIdle, deleteIdleQueues }, index) => {
+  return destinations.flatMap(({ match, glob, deleteIdle, deleteIdleQueues, stream }, index) => {
+    // `findUnusedKeys` names these.
+    if (stream && isNamedQueue(match)) return [];
     const isPlain = isNamedQueue(match) && (glob === true ? !isConsumerQueue(match) : !virtualQueues.overlaps(match));
     if (deleteIdleQueues ? deleteIdle > 0 : deleteIdle === 0 || !isPlain) return [];
     const path = ['destinations', index, deleteIdleQueues ? 'deleteIdleQueues' : 'deleteIdle'];
@@ -111,24 +112,6 @@ function findUnusedIdleTimes({ destinations = [] }: ConfigValues): Finding[] {
       ? 'has no effect without a time: set `deleteIdle`'
       : 'has no effect on plain queues: add `deleteIdleQueues: true` to delete them with their messages';
     return [{ path, given: '', allowed }];
-  });
-}
-
-const forwardKeys: readonly string[] = policyKeyNames.filter((name) => policyKeys[name].scope === 'all');
-
-/** Finds patterns and keys that have no effect on the queues `/forward/BROKER`. */
-function findUnusedForwardKeys({ destinations = [] }: ConfigValues, merged: MergedSources): Finding[] {
-  return destinations.flatMap(({ match }, index) => {
-    if (!isForwardQueue(match)) return [];
-    const path = ['destinations', index];
-    if (hasWildcard(match)) {
-      const allowed = 'matches nothing: write one entry for each broker, with its id in place of the wildcard';
-      return [{ path: [...path, 'match'], given: `'${match}'`, allowed }];
-    }
-    const allowed = `has no effect on ${match}, which has only ${forwardKeys.join(', ')}`;
-    return Object.keys(getIn(merged.values, path) ?? {})
-      .filter((key) => !forwardKeys.includes(key) && key !== 'host' && key !== 'match')
-      .map((key) => ({ path: [...path, key], given: '', allowed }));
   });
 }
 

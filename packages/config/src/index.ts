@@ -72,3 +72,4 @@ export type { PolicyInForce } from './settings/policy-in-force.ts';
 export { environmentName, getIn, settings } from './sources.ts';
 export type { Texts } from './sources.ts';
 export { missingSecret, withoutSecrets } from './without-secrets.ts';
+export { withoutLinksNote } from './settings/test-broker.ts';

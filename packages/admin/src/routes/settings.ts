@@ -111,7 +111,11 @@ const keys = {
 const replace = {
   summary: 'Replace the settings of the broker',
   description: 'The new revision is in force on all reachable nodes when the answer arrives.',
-  body: inputOf({ document, ...changeOptions }),
+  body: inputOf({
+    document,
+    withLinks: flagInput.describe('Also change the links of a broker that was restored under another id'),
+    ...changeOptions,
+  }),
   answers: { 200: changed },
 };
 

@@ -48,6 +48,7 @@ function addDocumentCommands(program: Command): void {
   act(
     addChange(settings, 'apply [file]', 'replace the settings with those in a file, on all nodes at once')
       .option('--revision <n>', 'apply this earlier revision instead of a file')
+      .option('--with-links', 'also change the links of a broker that was restored under another id')
       .option(...force)
       .option(...allowOpen),
     (commands, flags, [file]) => commands.applySettings(file, flags),

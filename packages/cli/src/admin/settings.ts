@@ -24,6 +24,7 @@ export interface SettingsFlags extends AdminFlags {
   readonly yes?: boolean;
   readonly allowOpen?: boolean;
   readonly force?: boolean;
+  readonly withLinks?: boolean;
   readonly keepAliases?: boolean;
   readonly position?: string;
   readonly group?: readonly string[];
@@ -80,15 +81,17 @@ export async function applySettings(file: string | undefined, flags: SettingsFla
   if ((file === undefined) === (flags.revision === undefined))
     throw new CommandError(exitCodes.usage, 'name either a file, or an earlier revision with --revision');
   const { isExport, readExportedSettings, checkExport } = await import('../offline/check-export.ts');
+  const links = flags.withLinks === true && { withLinks: true };
   if (file !== undefined && (await isExport(file))) {
     await checkExport(file, { settings: true, json: true });
-    return void (await confirmChange('/api/v1/settings', { document: await readExportedSettings(file, []) }, flags));
+    const document = await readExportedSettings(file, []);
+    return void (await confirmChange('/api/v1/settings', { document, ...links }, flags));
   }
   const yaml = file === undefined ? null : (await readYamlFile(file, 'settings')).yaml;
   // The broker checks the document too, but only this check can name the positions of errors in the file.
   if (yaml !== null) checkDocument(yaml.values, yaml);
   const document = yaml?.values ?? (await readSettings(flags)).document;
-  await confirmChange('/api/v1/settings', { document }, flags);
+  await confirmChange('/api/v1/settings', { document, ...links }, flags);
 }
 
 export async function adoptSettings(file: string | undefined, flags: SettingsFlags): Promise<void> {

@@ -94,7 +94,7 @@ export async function restoreExport(
   disk: Disk,
   owner: DataOwner,
   checked: CheckedExport,
-  { json }: { readonly json: boolean },
+  { json, changes }: { readonly json: boolean; readonly changes?: string },
 ): Promise<void> {
   const ports = systemPorts();
   const continueAfterLoss = (): Promise<void> =>
@@ -103,7 +103,7 @@ export async function restoreExport(
   await (await open()).close();
   // The imported messages get ids too, so the log first skips those that the lost broker may have used.
   await continueAfterLoss();
-  await importIntoDisk(disk, owner, checked, { json, allowOpen: true }, true);
+  await importIntoDisk(disk, owner, checked, { json, allowOpen: true }, { changes });
   // The next step must also mark the messages that wait for linked brokers as redelivered. The state stores that mark
   // only if it has a `StreamOffsets.origin`, which shows that the feature level allows the mark.
   const log = await open();
@@ -116,16 +116,16 @@ export async function restoreExport(
   await continueAfterLoss();
 }
 
-/** Returns the number of imported messages. `isRestoring`: see `restorePath`. @throws CommandError, DiskError */
+/** Returns the number of imported messages. `restore`: null unless the directory is being restored (`restorePath`); `changes` describes the revision of its settings. @throws CommandError, DiskError */
 async function importIntoDisk(
   disk: Disk,
   owner: DataOwner,
   checked: CheckedExport,
   flags: CheckExportFlags,
-  isRestoring = false,
+  restore: { readonly changes: string | undefined } | null = null,
 ): Promise<number> {
   const { settings } = checked;
-  const log = await SingleMemberLog.open(disk, owner, undefined, isRestoring);
+  const log = await SingleMemberLog.open(disk, owner, undefined, restore !== null);
   let imports: ImportService | null = null;
   try {
     // The node's configuration file is unknown here, so the node is assumed to have no local users.
@@ -146,7 +146,7 @@ async function importIntoDisk(
     const messages = await blocks.end(await sendExport(checked, flags, blocks, thisMachine, true));
     warnOfLeftOut(checked, messages, thisMachine);
     // A starting node reads `settings.json` to decide whether it may listen beyond loopback.
-    if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
+    if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings, restore?.changes));
     warnOfHostLimits(log, document);
     return messages;
   } finally {

@@ -246,7 +246,7 @@ export class SingleMemberLog {
   }
 
   /** Makes the document the latest revision of the broker's settings, and returns that revision. */
-  async addSettings(document: SettingsDocument): Promise<SettingsRevision> {
+  async addSettings(document: SettingsDocument, changes?: string): Promise<SettingsRevision> {
     const latest = this.#replica.settings.at(-1);
     const differences = findDifferences(this.settings, document);
     if (latest !== undefined && differences.length === 0) return latest;
@@ -255,7 +255,7 @@ export class SingleMemberLog {
       revision: (latest?.revision ?? 0) + 1,
       atMs: Math.floor(this.#clock.wallMs()),
       author: '',
-      changes: summarizeDifferences(differences),
+      changes: changes ?? summarizeDifferences(differences),
       document: JSON.stringify(document),
     };
     await this.#propose(settingsCommand(added));

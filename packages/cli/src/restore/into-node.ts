@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
+import { withoutLinksNote } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import { isScheduleQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
@@ -205,7 +206,7 @@ async function planInstall(
       revision: revision.revision + 1,
       atMs: systemPorts().clock.wallMs(),
       author: '',
-      changes: 'restored without links',
+      changes: withoutLinksNote,
       document: JSON.stringify(links.without),
     };
   const lines = [
@@ -245,8 +246,8 @@ function planLinks(
     };
   // For a damaged backup, the remedy is not `settings apply`, because that command refuses a damaged file.
   const way = isDamaged
-    ? 'add them to its settings again'
-    : '`lockstep settings apply BACKUP` brings all settings back';
+    ? 'add them with `lockstep settings apply FILE --with-links`'
+    : '`lockstep settings apply BACKUP --with-links` brings all settings back';
   const remedy = `if it replaces ${original}, ${way}`;
   return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`] };
 }
@@ -326,7 +327,7 @@ async function planImport(
         disk,
         owner,
         { file, damages: scan.damages, messages: scan.messages, settings: links.without ?? settings },
-        { json },
+        { json, ...(links.without !== null && { changes: withoutLinksNote }) },
       ),
     );
   return { directory, lines, isIncomplete: false, carryOut };

@@ -21,6 +21,7 @@ import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
 import { checkHostChanges, findHostChanges, finishRemovals } from './host-changes.ts';
 import type { HostChanges } from './host-changes.ts';
+import { isWithoutLinks, keepLinks, withoutLinksNote } from './test-broker.ts';
 
 export interface SettingsPorts {
   readonly clock: Clock;
@@ -40,6 +41,8 @@ export interface ChangeRequest {
   readonly allowOpen: boolean;
   /** Whether the change may remove a virtual host that has messages. */
   readonly force?: boolean;
+  /** Whether a whole document may change the links of a broker that was restored under another id. */
+  readonly withLinks?: boolean;
   /**
    * An `adoption` copies entries from a node's file into the broker's settings. So, unlike the other kinds, it is not
    * refused if the members' files still set the changed keys.
@@ -69,11 +72,13 @@ export async function changeSettings(
     if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
     if ((request.baseRevision ?? latest.revision) !== latest.revision)
       throw await describeConflict(node, request.baseRevision!, latest);
+    const lacksLinks = isWithoutLinks(latest) && request.withLinks !== true;
     const { document, addedHosts, removedHosts, ...plan } = await planChange(
       node,
       ports,
       request,
       documentOf(latest),
+      lacksLinks && request.kind === 'document',
     ).catch(refuseInvalid);
     if (request.dryRun || plan.differences.length === 0)
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
@@ -85,7 +90,7 @@ export async function changeSettings(
       revision,
       atMs: Math.floor(ports.clock.wallMs()),
       author: request.author ?? '',
-      changes: summarizeDifferences(plan.differences),
+      changes: [summarizeDifferences(plan.differences), ...(lacksLinks ? [withoutLinksNote] : [])].join('\n'),
       document,
       ...(areRecorded && { addedHosts, removedHosts, keepsMessages }),
     });
@@ -119,18 +124,20 @@ async function planChange(
   ports: SettingsPorts,
   request: ChangeRequest,
   old: SettingsDocument,
+  keepsLinks: boolean,
 ): Promise<
   Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & HostChanges & { readonly document: string }
 > {
   const local = ports.local();
-  const edited = await request.edit(old);
+  const wanted = await request.edit(old);
+  const { document: edited, notes: linkNotes } = keepsLinks ? keepLinks(old, wanted) : { document: wanted, notes: [] };
   const { length } = JSON.stringify(edited);
   if (length > documentCharactersMax)
     throw new SettingsRefusal(
       'refused',
       `the settings have ${length} characters; the limit is ${documentCharactersMax}`,
     );
-  const warnings = [...checkDocument(edited)];
+  const warnings = [...checkDocument(edited), ...linkNotes];
   const { document, notes } = withoutReleasedLinks(local, old, edited);
   warnings.push(...notes);
   const text = JSON.stringify(document);

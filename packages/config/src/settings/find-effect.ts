@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { QueueStatus } from '@lockstep/core';
 import {
   defaultHost,
+  isNamedQueue,
   qualifiedTopicOf,
   queueOfNamedSubscription,
   runInTurns,
@@ -15,16 +16,22 @@ import { findWithOtherRules, HostPermissions } from '@lockstep/security';
 
 import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
+import { findUnusedInStream } from '../unused-policy-keys.ts';
 import { findStrandedSubscriptions } from './access-warnings.ts';
 import type { AccessChange, SettingsEffect } from './answers.ts';
 import { entriesOf } from './differences.ts';
 import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
 import { findPermissionSideEffects } from './permission-side-effects.ts';
 import { PolicyChanges } from './policy-changes.ts';
+import { formatSome } from './side-effects.ts';
 
 type Compared = Pick<NodeSettings, 'security' | 'destinations'>;
 
 type EffectNode = Pick<RunningNode, 'services'>;
+
+interface ListedQueue extends Pick<QueueStatus, 'name' | 'topic'> {
+  readonly isStream: boolean;
+}
 
 const listedPoliciesMax = 20;
 const listedAccessMax = 50;
@@ -43,7 +50,7 @@ const accessOrder: readonly AccessChange['kind'][] = [
 
 /**
  * Describes what the nodes would do with the document, and which queues get other entries. `missing`: the nodes that
- * have not answered. `flows`: warnings about stored messages that get or lose receivers.
+ * have not answered. `flows`: warnings about stored messages that get or lose receivers, and about streams.
  */
 export async function findEffect(
   node: EffectNode,
@@ -102,7 +109,34 @@ export async function findEffect(
   const stranded = mayRestrict
     ? await runInTurns(clock, findStrandedSubscriptions(names, ownerOf, [before.security, after.security]))
     : [];
-  return { effect, missing, flows: [...flows, ...stranded] };
+  const unused = isPolicyChange ? await runInTurns(clock, findUnusedByStreams(all, before, after)) : [];
+  return { effect, missing, flows: [...flows, ...stranded, ...unused] };
+}
+
+/**
+ * Warns of new keys that the streams which clients have declared ignore. The document alone does not show which queues
+ * these are.
+ */
+function* findUnusedByStreams(
+  queues: readonly ListedQueue[],
+  before: Compared,
+  after: Compared,
+): Steps<readonly string[]> {
+  const [old, fresh] = [new DestinationPolicies(before.destinations), new DestinationPolicies(after.destinations)];
+  const streamsByText = new Map<string, string[]>();
+  for (const { name, isStream } of queues) {
+    yield 2;
+    const rule = isStream && isNamedQueue(name) ? fresh.ruleOf(name) : undefined;
+    const oldRule = rule && old.ruleOf(name);
+    if (rule === undefined || rule.stream === true || oldRule?.stream === true) continue;
+    for (const [key, hint] of findUnusedInStream(rule)) {
+      if (oldRule?.[key] === rule[key]) continue;
+      const text = `\`${key}\` of ${rule.match} has no effect on a stream (${hint})`;
+      if (!streamsByText.has(text)) streamsByText.set(text, []);
+      streamsByText.get(text)!.push(name);
+    }
+  }
+  return [...streamsByText].map(([text, streams]) => `${text}, and so none on ${formatSome(streams)}`);
 }
 
 /** The hosts that exist before and after a change. */
@@ -149,9 +183,9 @@ function* findChangedFlows(
 }
 
 /** Reads the list page by page, so that clients are served in between. */
-async function listQueues({ services }: EffectNode): Promise<readonly Pick<QueueStatus, 'name' | 'topic'>[]> {
-  const queues: Pick<QueueStatus, 'name' | 'topic'>[] = [];
+async function listQueues({ services }: EffectNode): Promise<readonly ListedQueue[]> {
+  const queues: ListedQueue[] = [];
   for await (const page of queuePages(services.queueAdmin))
-    for (const { name, topic } of page) queues.push({ name, topic });
+    for (const { name, topic, stream } of page) queues.push({ name, topic, isStream: stream !== undefined });
   return queues;
 }

@@ -137,6 +137,9 @@ export const featureLevels = {
   typedSelectors: 10,
   /** A settlement can have the outcome `rollback`. */
   rollbacks: 10,
+
+  /** An import can mark a message as redelivered without a counted delivery. */
+  importedMarks: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -173,7 +173,8 @@ function toImportedMessage(
   const { destination, timestampMs, envelope, headerBlock, body, attributes } = stored;
   const { destination: queue, count, deadLetter, notBeforeMs } = live;
   const topic = isTopicBacklog(queue) ? importableTopic(destination, boundTopics.get(queue) ?? destination) : null;
-  const message = { queue, topic, timestampMs, count, deadLetter, envelope, headerBlock, body, attributes };
+  const history = { count, deadLetter, ...(live.isRedelivered && { isRedelivered: live.isRedelivered }) };
+  const message = { queue, topic, timestampMs, ...history, envelope, headerBlock, body, attributes };
   const { forLinks } = live;
   if (forLinks !== undefined)
     return { ...message, forLinks, attributes: attributes && { ...attributes, schedule: null } };

@@ -50,6 +50,7 @@ import type { ExportedStream } from './export-streams.ts';
  * - `forLinks` if `queue` is a topic, with the linked brokers that had not confirmed the message;
  * - `attributes` with those attributes that its sender set;
  * - `deliveries` with the number of unsuccessful deliveries;
+ * - `redelivered` if a consumer may have had it, although no delivery was counted;
  * - `deadLetter` ({reason, originalDestination}) if it is a dead letter.
  * Messages and bindings of a virtual host have `host` and plain names. Such an export has version 2, so that earlier
  * programs do not import them into the default host.
@@ -139,6 +140,7 @@ export function messageLine(message: ImportedMessage): string {
     ...(message.forLinks && { forLinks: message.forLinks }),
     timestamp: timestampMs,
     ...(count === 0 ? {} : { deliveries: count }),
+    ...(message.isRedelivered && { redelivered: true }),
     ...(deadLetter === null ? {} : { deadLetter }),
     envelope,
     ...(attributes === null ? {} : { attributes: exportAttributes(attributes) }),
@@ -278,6 +280,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
     ...(originalTopic === undefined || isScheduleMessage || isForLinks || queue.includes(',') ? {} : { originalTopic }),
     timestampMs: timestamp,
     count: deliveries,
+    ...(fields['redelivered'] === true && { isRedelivered: true }),
     deadLetter,
     envelope,
     headerBlock,

@@ -184,7 +184,7 @@ export class MessageImport {
       const isForSelf = message.forLinks?.includes(this.#target.state.links.self.broker) === true;
       const ownQueues = isForSelf ? this.#target.route(message) : [];
       if (ownQueues === null) return 'later';
-      this.#command = this.#writer.message(message, ownQueues);
+      this.#command = this.#writer.message(message, ownQueues, this.#target.level() >= featureLevels.importedMarks);
     }
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
     const position = this.#separateOffsets() ? this.#target.propose([this.#command]) : null;

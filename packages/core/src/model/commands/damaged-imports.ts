@@ -2,7 +2,7 @@ import { ByteReader, decodeText } from '@lockstep/kernel';
 import { ByteWriter } from './byte-writer.ts';
 import { writeImportEnd, writeSettleHead } from './encoder.ts';
 import type { ImportedHistory } from './encoder.ts';
-import { commandType } from './format.ts';
+import { commandType, importedFlag } from './format.ts';
 
 /** Replaces a lost message of an import. It settles nothing, and only leaves a hole in the streams. */
 const lostPartCommand = written(writeSettleHead);
@@ -94,11 +94,12 @@ function readHistories(input: ByteReader): readonly ImportedHistory[] {
     const part = next + input.number();
     next = part + 1;
     const count = input.number();
-    const isDead = input.byte() === 1;
+    const flags = input.byte();
+    const isDead = (flags & importedFlag.deadLetter) !== 0;
     const deadLetter = isDead
       ? { reason: decodeText(input.prefixed()), originalDestination: decodeText(input.prefixed()) }
       : null;
-    histories.push({ part, count, deadLetter });
+    histories.push({ part, count, isRedelivered: (flags & importedFlag.redelivered) !== 0, deadLetter });
   }
   return histories;
 }

@@ -4,7 +4,7 @@ import type { NewMessage } from '../requests.ts';
 import type { DuplicateLimits } from '../../state/messages/duplicate-ids.ts';
 import { writeAttributes } from './attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
-import { commandType, commandVersion, outcomeCode } from './format.ts';
+import { commandType, commandVersion, outcomeCode, importedFlag } from './format.ts';
 import { leaveReasons } from '../queue-account.ts';
 import type { LeaveReason } from '../queue-account.ts';
 
@@ -168,6 +168,8 @@ export interface ImportedHistory {
   /** Index of the transaction part that contains the message, from 0. */
   readonly part: number;
   readonly count: number;
+  /** Needs the feature `importedMarks`. */
+  readonly isRedelivered?: boolean;
   readonly deadLetter: { readonly reason: string; readonly originalDestination: string } | null;
 }
 
@@ -186,11 +188,11 @@ export function writeImportEnd(
   out.number(parts);
   if (order !== null) out.prefixed(encodeText(order));
   let next = 0;
-  for (const { part, count, deadLetter } of pasts) {
+  for (const { part, count, isRedelivered = false, deadLetter } of pasts) {
     out.number(part - next);
     next = part + 1;
     out.number(count);
-    out.byte(deadLetter === null ? 0 : 1);
+    out.byte((deadLetter === null ? 0 : importedFlag.deadLetter) | (isRedelivered ? importedFlag.redelivered : 0));
     if (deadLetter === null) continue;
     out.prefixed(encodeText(deadLetter.reason));
     out.prefixed(encodeText(deadLetter.originalDestination));

@@ -103,3 +103,6 @@ export type OutcomeCode = (typeof outcomeCode)[SettlementOutcome];
 
 /** Number of outcomes. Their codes are 0 to `outcomeCount` − 1. */
 export const outcomeCount = 10;
+
+/** The bits of the byte that follows the count of an `ImportedHistory`. */
+export const importedFlag = { deadLetter: 1, redelivered: 2 } as const;

@@ -27,6 +27,8 @@ export interface ImportedMessage extends NewMessage {
   readonly timestampMs: number;
   /** Number of counted deliveries. */
   readonly count: number;
+  /** See `LiveMessage.isRedelivered`. */
+  readonly isRedelivered?: true;
   readonly deadLetter: Message['deadLetter'];
 }
 
@@ -61,13 +63,19 @@ export class ImportWriter {
     return this.#written();
   }
 
-  /** `ownQueues`: the local queues that get the message if its `forLinks` names the importing broker itself. */
-  message(message: ImportedMessage, ownQueues: readonly string[] = []): Uint8Array {
-    const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
+  /**
+   * `ownQueues`: the local queues that get the message if its `forLinks` names the importing broker itself.
+   * `hasMarks`: the log has the feature `importedMarks`. Without it, only a counted delivery can mark a message.
+   */
+  message(message: ImportedMessage, ownQueues: readonly string[] = [], hasMarks = true): Uint8Array {
+    const { queue, topic, originalTopic, timestampMs, deadLetter } = message;
+    const isRedelivered = message.isRedelivered === true && hasMarks;
+    const count = message.isRedelivered === true && !hasMarks ? Math.max(1, message.count) : message.count;
     const plain = message.forLinks === undefined ? queue : encodeLinksRoute(queue, message.forLinks, ownQueues);
     const direct = originalTopic === undefined ? plain : encodeNotedRoute(queue, originalTopic);
     const part = this.#partCount++;
-    if (count > 0 || deadLetter !== null) this.#histories.push({ part, count, deadLetter });
+    if (count > 0 || isRedelivered || deadLetter !== null)
+      this.#histories.push({ part, count, isRedelivered, deadLetter });
     this.#out.clear();
     writeEnqueue(
       this.#out,

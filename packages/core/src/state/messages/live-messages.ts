@@ -2,7 +2,7 @@ import type { MessageReference } from '../../model/effects.ts';
 import { QueueMerge } from '../queues/queue-merge.ts';
 import type { Queue } from '../queues/queue.ts';
 import type { BoundCopy } from '../links/replicated-link-state.ts';
-import { deliveriesIn } from './message-chunk.ts';
+import { deliveriesIn, returnedFlag } from './message-chunk.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
 type UnqueuedMessage = Pick<BoundCopy, 'destination' | 'position' | 'size' | 'place'>;
@@ -13,6 +13,8 @@ export interface LiveMessage extends MessageReference {
   readonly size: number;
   /** Number of counted deliveries. */
   readonly count: number;
+  /** A consumer or a linked broker may have had the message, although no delivery was counted. */
+  readonly isRedelivered?: true;
   /** The message must not be delivered before this time; 0: no restriction. */
   readonly notBeforeMs: number;
   /** If `destination` is a topic: the linked brokers that have not confirmed the message. */
@@ -27,21 +29,35 @@ export interface LiveMessage extends MessageReference {
 export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
   const { queues, links, copies: pending } = state;
   const bound = new Map<string, UnqueuedMessage[]>();
-  for (const copy of [...Array.from(links.boundCopies(), (one) => one.copy), ...pending.all()]) {
+  const inFlight = new Set<UnqueuedMessage>(Array.from(links.boundCopies(), (one) => one.copy));
+  for (const copy of [...inFlight, ...pending.all()]) {
     if (state.messages.streams.isStream(copy.destination)) continue;
     if (!bound.has(copy.destination)) bound.set(copy.destination, []);
     bound.get(copy.destination)!.push(copy);
   }
   for (const destination of [...new Set([...queues.keys(), ...bound.keys()])].toSorted()) {
     const copies = bound.get(destination) ?? [];
-    yield* copies.toSorted((left, right) => left.position - right.position).map(describeBoundCopy);
+    for (const copy of copies.toSorted((left, right) => left.position - right.position))
+      yield markIf(inFlight.has(copy) || (copy.place!.counts & returnedFlag) !== 0, describeBoundCopy(copy));
     const queue = queues.get(destination);
-    for (let from = 0; queue?.isStream === false && !queue.isForward && queue.list.findFrom(from);) {
+    if (queue === undefined || queue.isStream || queue.isForward) continue;
+    const heldBelow = findHeldBelow(state, queue);
+    for (let from = 0; queue.list.findFrom(from);) {
       from = queue.list.position + 1;
-      yield describeFound(queue);
+      yield markIf(queue.foundWasDelivered || queue.list.position < heldBelow, describeFound(queue));
     }
   }
   yield* streamMessages(state);
+}
+
+/** Consumers may hold the messages below this position. A restart of their node would mark the same ones. */
+function findHeldBelow({ proposalSequences, messages }: ReplicatedState, queue: Queue): number {
+  const hasConsumers = [...proposalSequences.byNode.values()].some(({ registrations }) => registrations.has(queue.name));
+  return hasConsumers ? messages.dispatchRange.endOf(queue) : 0;
+}
+
+function markIf(mayBeDelivered: boolean, message: LiveMessage): LiveMessage {
+  return mayBeDelivered && message.count === 0 ? { ...message, isRedelivered: true } : message;
 }
 
 function* streamMessages({ queues, links, copies, messages: { streams } }: ReplicatedState): Iterable<LiveMessage> {

@@ -6,6 +6,7 @@ import type { MessageAttributes } from '../../model/attributes.ts';
 import { readAttributes } from '../../model/commands/attributes.ts';
 import type { ByteRange } from '../../model/commands/attributes.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
+import { importedFlag } from '../../model/commands/format.ts';
 import { readSettlements } from '../../model/commands/settlements-reader.ts';
 import { readContentSize } from '../../model/commands/sequenced-message-reader.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
@@ -187,7 +188,7 @@ export class MessageCommands {
     const order = text === '' ? { omitted: [] } : (JSON.parse(text) as ReconciliationOrder | ImportOmissions);
     const end = 'logs' in order ? new ReconciliationEnd(this.#state, order, count) : null;
     let next = 0;
-    const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
+    const enqueueNext = (deliveries: number, traits: MessageTraits | null, isRedelivered = false): void => {
       const part = parts[next++]!;
       const isOmitted = 'logs' in order ? !end!.admits(next - 1, part) : isInRanges(order.omitted, next - 1);
       // A named schedule is left out if the broker has one with the same name and destination, because the broker's own
@@ -200,7 +201,7 @@ export class MessageCommands {
       // If the import is a reconciliation, a consumer, a reader or a linked broker may have had the message from the
       // lost site, so the message is marked as redelivered.
       if (brokers.length > 0) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
-      const mark = end === null ? 0 : returnedFlag;
+      const mark = end !== null || isRedelivered ? returnedFlag : 0;
       if (this.#enqueuePart(part, deliveries + mark, traits, isLocal ? brokers : undefined)) end?.count();
     };
     while (input.at < input.end) {
@@ -208,11 +209,13 @@ export class MessageCommands {
       assert(part < parts.length, `the import that ends at ${position} has no part ${part}`);
       while (next < part) enqueueNext(0, partTraits(parts[next]!));
       const deliveries = Math.min(deliveriesMax, input.number());
+      const flags = input.byte();
       const deadLetter =
-        input.byte() === 1 ? { reason: this.#names.read(input), originalDestination: this.#names.read(input) } : null;
+        (flags & importedFlag.deadLetter) === 0 ? null : { reason: this.#names.read(input), originalDestination: this.#names.read(input) };
       const traits = partTraits(parts[next]!);
       const group = traits?.group ?? 0;
-      enqueueNext(deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group });
+      const isRedelivered = (flags & importedFlag.redelivered) !== 0;
+      enqueueNext(deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group }, isRedelivered);
     }
     while (next < parts.length) enqueueNext(0, partTraits(parts[next]!));
     end?.finish(position);
