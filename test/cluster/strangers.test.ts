@@ -1,4 +1,6 @@
 /** What the users of one broker can learn about each other. */
+import { readFileSync } from 'node:fs';
+
 import t from 'tap';
 
 import { ProcessCluster, until } from '../harness/index.ts';
@@ -19,6 +21,7 @@ async function apply(node: ProcessNode, permissions: readonly object[]): Promise
 /** `ann` and `bob` may use every destination, `dee` watches one queue, and `root` administers the broker. */
 async function start(admin: object): Promise<ProcessNode> {
   const permissions = [
+    { match: '/topic/ActiveMQ.Advisory.>', read: ['shop'] },
     { match: '/queue/user.{user}', ...ofApps, admin: ['*'] },
     { match: '/queue/watched', ...ofApps, watch: ['default'] },
     { match: '>', ...ofApps, admin: ['ops'] },
@@ -67,7 +70,7 @@ t.test('the name of a temporary queue can be neither guessed nor looked up', asy
     for (const query of route.endsWith('/explain') ? subjects : [''])
       seen[path + query] = (await ask(node, 'ann', 'GET', path + query)).text;
   }
-  t.match(seen['/metrics'], queue.replace(secrets[1]!, ''));
+  t.match((await ask(node, 'root', 'GET', '/metrics')).text, queue.replace(secrets[1]!, ''));
   t.match((await ask(node, 'root', 'GET', '/api/v1/queues')).text, queue, 'an administrator sees the whole name');
   bob.raw.drop();
   await until('the end of the queue', () => ann.bodies.some((body) => /"TempQueue".*"destroyed"/.test(body)));
@@ -77,6 +80,58 @@ t.test('the name of a temporary queue can be neither guessed nor looked up', asy
     Object.keys(seen).filter((place) => secrets.slice(1).some((secret) => seen[place]!.includes(secret))),
     [],
   );
+});
+
+t.test('without watch or admin, a user learns nothing about other users and their destinations', async (t) => {
+  const node = await start({});
+  await apply(node, [
+    { match: '/queue/shared', ...ofApps, watch: ['default'] },
+    { match: '/queue/>', read: ['lab'], write: ['lab'] },
+    { match: '/topic/private.>', read: ['lab'] },
+    { match: '/topic/>', ...ofApps },
+    { match: '>', admin: ['ops'] },
+  ]);
+  const [ann, bob] = [await connectToHost(node, 'ann', '/'), await connectToHost(node, 'bob', '/')];
+  await bob.subscribe('/queue/shared', { ack: 'client-individual', 'prefetch-count': 1 });
+  await bob.subscribe('/topic/private.news');
+  await bob.subscribe('/topic/prices');
+  await bob.send('/queue/private.jobs', 'job');
+  await ann.subscribe('/topic/prices');
+  for (const body of ['held', 'waiting']) await ann.send('/queue/shared', body);
+  const { headers } = await bob.message('held');
+  const rows = (await get(node, 'root', '/api/v1/connections')) as readonly Record<'user' | 'client', string>[];
+  const port = rows.find(({ user }) => user === 'bob')!.client.split(':')[1]!;
+  const ofBob = new RegExp(`bob|private\\.|:${port}\\b`);
+
+  const subjects = ['shared', '/topic/prices', headers['message-id']!].map((subject) => `?subject=${subject}`);
+  const findLeaks = async (login: string): Promise<readonly string[]> => {
+    const leaks: string[] = [];
+    for (const [method, route] of await listRoutes(node)) {
+      if (method !== 'GET' || !/^\/(?:api\/(?!openapi|docs|v1\/(?:events|profile))|metrics)/.test(route)) continue;
+      const path = route.replace(':vhost', '%2F').replaceAll(/:\w+/g, 'shared');
+      for (const query of route.endsWith('/explain') ? subjects : [''])
+        if (ofBob.test((await ask(node, login, 'GET', path + query)).text)) leaks.push(route);
+    }
+    return [...new Set(leaks)].toSorted();
+  };
+  t.same(await findLeaks('ann'), []);
+  t.same(
+    await findLeaks('dee'),
+    ['/api/consumers', '/api/consumers/:vhost', '/api/v1/explain', '/api/v1/subscriptions'],
+    'the watcher of a queue sees its consumers',
+  );
+  t.match(await get(node, 'ann', '/api/v1/connections'), { length: 1, 0: { user: 'ann' } });
+  t.match(await get(node, 'ann', '/api/v1/subscriptions'), { length: 1, 0: { destination: '/topic/prices' } });
+  t.match((await ask(node, 'ann', 'GET', '/metrics')).text, 'lockstep_queue_messages{queue="/queue/shared"} 2');
+  t.match((await ask(node, 'root', 'GET', '/metrics')).text, '/queue/private.jobs');
+  await until('the warning', () => /shows user ann only its own/.test(readFileSync(`${node.data}.log`, 'utf8')));
+
+  const subscribe = async (login: string, topic: string): Promise<string> =>
+    (await connectToHost(node, login, '/')).subscribe(`/topic/ActiveMQ.${topic}`);
+  for (const topic of ['Advisory.Audit', 'Advisory.Connection', 'Advisory.>', '>', '*.Audit'])
+    t.match(await subscribe('bob', topic), 'no read permission', topic);
+  t.equal(await subscribe('root', 'Advisory.>'), 'RECEIPT');
+  t.equal(await bob.subscribe('/topic/>'), 'RECEIPT');
 });
 
 t.test('operatorsOnly closes the admin port to users without admin or watch', async (t) => {

@@ -11,7 +11,7 @@ import {
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
 import { DestinationPattern, leaveReasons } from '@lockstep/core';
-import type { QueueAccount, QueueStatus } from '@lockstep/core';
+import type { Access, QueueAccount, QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
 import type {
   Alarm,
@@ -32,12 +32,15 @@ import type { PermissionRule } from '@lockstep/security';
 import { createProcessRegistry } from './process-metrics.ts';
 import type { DelayHistogram } from './process-metrics.ts';
 import type { AdminNode, TypedServer } from './typed-server.ts';
+import { sees, seesAll } from './visible.ts';
 
 type NameTest = (canonical: string) => boolean;
 /** True if a destination gets no series. `messages`: those that wait in it, or for counters those that it has destroyed. */
 type Omission = (canonical: string, messages: string | number) => boolean;
 
 interface Omissions {
+  /** Whether the user may see the destination at all. */
+  readonly isVisible: NameTest;
   readonly topics: Omission;
   readonly queues: Omission;
 }
@@ -84,11 +87,14 @@ function labelsOf(label: string, canonical: string): Record<string, string> {
  * series of the services. They therefore have series only while messages wait in them. The retained messages of a
  * user's topic have no series, because it is normal that such messages stay, and that newer messages displace them.
  */
-function createOmissions(permissions: readonly PermissionRule[]): Omissions {
+function createOmissions(permissions: readonly PermissionRule[], access: Access): Omissions {
   const isOwnTopic = createOwnTopicTest(permissions);
+  const isVisible: NameTest = seesAll(access) ? () => true : (name) => sees(access, name);
   return {
-    topics: (name, messages) => messages === 0 && (isTemporary(name) || isOwnTopic(name)),
+    isVisible,
+    topics: (name, messages) => !isVisible(name) || (messages === 0 && (isTemporary(name) || isOwnTopic(name))),
     queues(name, messages) {
+      if (!isVisible(name)) return true;
       const topic = topicOfRetained(name);
       return topic === null ? messages === 0 && isTemporary(name) : isOwnTopic(topic);
     },
@@ -139,9 +145,9 @@ class Metrics {
  */
 export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess): void {
   const processRegistry = createProcessRegistry(measured.times?.eventLoop.recent ?? null);
-  server.get('/metrics', { schema }, async ({ node, hostScope }, reply) => {
+  server.get('/metrics', { schema }, async ({ node, hostScope, access }, reply) => {
     const metrics = new Metrics();
-    const omits = createOmissions(measured.permissions?.() ?? []);
+    const omits = createOmissions(measured.permissions?.() ?? [], access);
     if (hostScope !== null) {
       await addMetricsOfHosts(metrics, node, omits);
       return reply.type(metrics.registry.contentType).send(await metrics.registry.metrics());
@@ -166,7 +172,7 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const { connections, topics } = await node.services.clients.local(largestFirst('waitingMessages', omits.topics));
     addClients(metrics, connections);
     addTopics(metrics, topics);
-    addTopicDrops(metrics, node.services.topicDrops.local);
+    addTopicDrops(metrics, node.services.topicDrops.local, omits);
     addLinks(metrics, node.services.links.details);
     const alarms = metrics.gauge(
       'alarms',
@@ -175,7 +181,7 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
       'severity',
     );
     for (const { code, severity } of node.services.alarms.local) alarms.inc({ code, severity });
-    if (node.appliedSettings.isKnown) addDestinationAlarms(metrics, node.services.alarms.local);
+    if (node.appliedSettings.isKnown) addDestinationAlarms(metrics, node.services.alarms.local, omits);
     addDisk(metrics, node.status());
     addTraffic(metrics, counts, expired);
     addMembers(metrics, node.status());
@@ -200,14 +206,14 @@ async function addMetricsOfHosts(
   if (accounts !== null) addQueueAccounts(metrics, accounts.queues);
   const { topics } = await services.clients.local(largestFirst('waitingMessages', omits.topics));
   addTopics(metrics, topics);
-  addDestinationAlarms(metrics, services.alarms.local);
+  addDestinationAlarms(metrics, services.alarms.local, omits);
 }
 
-function addDestinationAlarms(metrics: Metrics, alarms: readonly Alarm[]): void {
+function addDestinationAlarms(metrics: Metrics, alarms: readonly Alarm[], { isVisible }: Omissions): void {
   const help = '1 for each alarm of this node about a queue or topic.';
   const gauge = metrics.gauge('destination_alarms', help, 'destination', 'host', 'code');
   for (const { code, about } of alarms)
-    if (about !== null && hasPrefix(about)) gauge.set({ ...labelsOf('destination', about), code }, 1);
+    if (about !== null && hasPrefix(about) && isVisible(about)) gauge.set({ ...labelsOf('destination', about), code }, 1);
 }
 
 function addDisk(metrics: Metrics, { disk }: NodeStatus): void {
@@ -429,7 +435,7 @@ function addTopics(metrics: Metrics, { items, matched }: Page<TopicView>): void 
   );
 }
 
-function addTopicDrops(metrics: Metrics, drops: RunningNode['services']['topicDrops']['local']): void {
+function addTopicDrops(metrics: Metrics, drops: RunningNode['services']['topicDrops']['local'], { isVisible }: Omissions): void {
   const help = 'Topic messages that this node dropped, once for each subscriber that missed them';
   const all = metrics.counter('messages_missed', `${help}.`, 'reason');
   for (const [reason, messages] of Object.entries(drops.totals)) all.inc({ reason }, messages);
@@ -442,7 +448,7 @@ function addTopicDrops(metrics: Metrics, drops: RunningNode['services']['topicDr
     'cause',
   );
   for (const { topic, reason, cause, messages } of drops.list())
-    byTopic.inc({ ...labelsOf('topic', topic), reason, cause }, messages);
+    if (isVisible(topic)) byTopic.inc({ ...labelsOf('topic', topic), reason, cause }, messages);
 }
 
 /** Times measured since the process started. */

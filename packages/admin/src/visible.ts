@@ -1,10 +1,11 @@
 import { queuePages } from '@lockstep/node';
 import type { Access, QueueStatus } from '@lockstep/core';
 import { destinationName, hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
-import { PageMaker, sortQueueBy, withoutLargestQueues } from '@lockstep/node';
+import { PageMaker, sortQueueBy, withoutClientDetails, withoutLargestQueues } from '@lockstep/node';
 import type { Alarm, Explanation, LinkView, ListQuery, Page, Reason, RowDescription } from '@lockstep/node';
 
 import type { AdminNode, TypedServer } from './typed-server.ts';
+import { watches, withoutClients } from './visible-clients.ts';
 
 /** A longer list of `ListQuery.prefixes` would cost the master more than it saves. */
 const prefixesMax = 200;
@@ -77,12 +78,16 @@ export async function visibleQueuesPage(
   return page.page();
 }
 
-/** Removes the destinations that the user may not see, with the alarms about them. */
+/** Removes the destinations that the user may not see, with the alarms about them, and the clients of other users. */
 export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
   if (seesAll(access)) return alarms;
   return alarms
     .filter(({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about))
-    .map(withoutLargestQueues);
+    .map(withoutLargestQueues)
+    .map((alarm) => {
+      const isWatched = alarm.about !== null && hasPrefix(alarm.about) && watches(access, alarm.about);
+      return isWatched ? alarm : { ...alarm, reason: withoutClientDetails(alarm.reason) };
+    });
 }
 
 /** Removes the obstacles of destinations that the user may not see. */
@@ -101,8 +106,9 @@ export function visibleExplanation(access: Access, explanation: Explanation): Ex
   const queue = kind === 'message' ? trace?.destination : subject;
   if (!hasNoDestination && !(queue === undefined ? seesAll(access) : sees(access, queue))) return null;
   const reads = kind !== 'topic' && queue !== undefined && access.denies('read', queue) === null;
-  if (reads) return explanation;
-  return { ...explanation, reasons: reasons.map((reason) => withoutHiddenNames(access, withoutHeaders(reason))) };
+  const shown = queue === undefined || watches(access, queue) ? reasons : reasons.map(withoutClients);
+  if (reads) return { ...explanation, reasons: shown };
+  return { ...explanation, reasons: shown.map((reason) => withoutHiddenNames(access, withoutHeaders(reason))) };
 }
 
 /** Removes the values of the message's headers. */

@@ -5,12 +5,10 @@ import {
   documentKeys,
   readConfig,
   readSecret,
-  readStoredDocument,
   readYamlFile,
 } from '@lockstep/config';
-import type { NodeSettings, SettingsDocument } from '@lockstep/config';
+import type { NodeSettings } from '@lockstep/config';
 import { CommandError, exitCodes, printText } from '@lockstep/platform/program';
-import { USER_PLACEHOLDER } from '@lockstep/security';
 import {
   findMissingPeerRoot,
   findMissingRoot,
@@ -42,7 +40,7 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
     if (!(error instanceof ConfigError && mayBeDocument && error.problems.every(({ isOfNode }) => isOfNode)))
       throw error;
     const needs = error.message.split('\n');
-    for (const warning of [...checkDocument(yaml.values, yaml), ...needs, ...adviseOnAdminPort(yaml.values)])
+    for (const warning of [...checkDocument(yaml.values, yaml), ...needs])
       console.error(`warning: ${warning}`);
     return printText(`${file} is valid as the settings of a broker, for \`lockstep settings apply\``);
   }
@@ -50,9 +48,7 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
   const untrusted = await checkCertificates(settings);
   const unprotected = brokerHasUsers(settings.data) ? [] : settings.unprotected;
   const closed = unprotected.map((text) => `${text}; the node refuses clients until the broker has users`);
-  const isShown = settings.admin !== null && !settings.adminIsForOperators;
-  const advice = isShown ? adviseOnAdminPort({ ...yaml.values, ...readStoredDocument(settings.data) }) : [];
-  for (const warning of [...settings.warnings, ...closed, ...untrusted, ...advice])
+  for (const warning of [...settings.warnings, ...closed, ...untrusted])
     console.error(`warning: ${warning}`);
   const members = settings.cluster.members.length;
   const position = members === 1 ? 'the only node' : `one of ${members} nodes`;
@@ -74,16 +70,4 @@ async function checkCertificates(settings: NodeSettings): Promise<readonly strin
   const refusal = untrusted.length > 0 ? null : await tryPeerHandshake(files);
   if (refusal !== null) untrusted.push(`cluster.tls: members cannot connect with these files: ${refusal}`);
   return [...untrusted, ...rootless.map((problem) => `${problem}: ${missingRootRemedy}`)];
-}
-
-/**
- * Warns if the permissions give users their own destinations. Such users are usually strangers to each other, and could
- * see each other at the admin port. `values` must be valid.
- */
-function adviseOnAdminPort(values: SettingsDocument): readonly string[] {
-  const permissions = (values['permissions'] ?? []) as readonly { readonly match: string }[];
-  if (!permissions.some(({ match }) => match.includes(USER_PLACEHOLDER))) return [];
-  return [
-    `permissions: ${USER_PLACEHOLDER} does not keep users from seeing each other's names, addresses and destinations at the admin port: the file of each node needs \`operatorsOnly: true\` in \`admin\``,
-  ];
 }

@@ -76,19 +76,8 @@ t.test("check-config refuses a listener's own certificate where it cannot work",
   t.match(await check('missing'), { code: 2, stderr: /listeners\.0\.tls\.cert/ });
 });
 
-t.test('check-config advises operatorsOnly beside {user}', async (t) => {
-  const own = "users: [{ name: ann }]\npermissions: [{ match: '/topic/user.{user}', read: ['*'] }]\n";
-  const directory = t.testdir({
-    document: own,
-    open: `${own}admin: 8161`,
-    closed: `${own}admin: { listen: 8161, operatorsOnly: true }`,
-    absent: `${own}listeners: [{ stomp: 61613 }]`,
-    shared: `${own.replace('{user}', '*')}admin: 8161`,
-    contradictory: 'admin: { listen: 8161, operatorsOnly: true, anonymous: true }',
-  });
-  const check = (name: string): ReturnType<typeof lockstep> => lockstep(['check-config', join(directory, name)]);
-  for (const name of ['document', 'open'])
-    t.match(await check(name), { code: 0, stderr: /^warning: permissions: .*`operatorsOnly: true`/ }, name);
-  for (const name of ['closed', 'absent', 'shared']) t.match(await check(name), { code: 0, stderr: /^$/ }, name);
-  t.match(await check('contradictory'), { code: 2, stderr: /admin\.operatorsOnly.*needs logins/ });
+t.test('check-config refuses operatorsOnly at an anonymous port', async (t) => {
+  const directory = t.testdir({ file: 'admin: { listen: 8161, operatorsOnly: true, anonymous: true }' });
+  const checked = await lockstep(['check-config', join(directory, 'file')]);
+  t.match(checked, { code: 2, stderr: /admin\.operatorsOnly.*needs logins/ });
 });

@@ -112,3 +112,4 @@ export { reasonAlarms } from './alarms/reason-alarms.ts';
 export { hostOfAlarm, withoutLargestQueues } from './alarms/alarm-visibility.ts';
 export { faultAlarmMs } from './alarms/alarm-policy.ts';
 export { listenerProtocols } from './assembly/node-options.ts';
+export { withoutClientDetails } from './explain/consumer-text.ts';

@@ -52,7 +52,7 @@ export function decideHostAccess(
   const isRestricted = hosts.restrictionOf(requester) !== null;
   if (isRestricted && !isOpenToRestricted(action, destination && plainName(destination), requester.temporaryOwner))
     return { permission: action === 'write' ? 'write' : 'read', destination, isRestricted };
-  if (action === 'see' && hosts.seesBroker(requester)) return null;
+  if ((action === 'see' || action === 'watch') && hosts.seesBroker(requester)) return null;
   if (destination === null) return hosts.administersBroker(requester) ? null : { permission: 'admin', destination };
   const host = hostOf(destination);
   const rules = hosts.rulesOf(host);
@@ -93,7 +93,8 @@ export function decideAccess(
   basis: AccessBasis,
 ): Denial | null {
   const rules = basis.rules ?? noRules;
-  if (action === 'see' && (rules.isWatcher(requester, null) || rules.isAdmin(requester, null))) return null;
+  const isLook = action === 'see' || action === 'watch';
+  if (isLook && (rules.isWatcher(requester, null) || rules.isAdmin(requester, null))) return null;
   if (destination === null) return rules.isAdmin(requester, null) ? null : { permission: 'admin', destination };
   if (action === 'borrowName')
     return basis.catalog.isSubscribedByName?.(destination) ? decideAccess(requester, 'read', destination, basis) : null;
@@ -165,6 +166,8 @@ class Decision {
         return this.#needs(action, address && !this.#rules.hasQualifiedEntry(who, name) ? [name, address] : [name]);
       case 'see':
         return this.#isOwner || this.#rules.isAdmin(who, name) ? null : this.#needs('see', origins);
+      case 'watch':
+        return this.#rules.isAdmin(who, name) ? null : this.#needs('watch', origins);
       case 'manage':
         return this.#rules.isAdmin(who, name) ? null : this.#needs('admin', origins);
       case 'end':
@@ -202,6 +205,8 @@ class Decision {
         return rules.grants(who, need, destination) ? null : need;
       case 'admin':
         return rules.isAdmin(who, destination) ? null : need;
+      case 'watch':
+        return rules.isWatcher(who, destination) || rules.isAdmin(who, destination) ? null : need;
       case 'see': {
         const isUsed = rules.grants(who, 'read', destination) || rules.grants(who, 'write', destination);
         return isUsed || rules.isWatcher(who, destination) || rules.isAdmin(who, destination) ? null : 'read';
@@ -266,4 +271,4 @@ class Decision {
 }
 
 /** A permission of the entries. `see`: any of them. `moveTo`: `write` or `admin`. */
-type Need = 'read' | 'write' | 'moveTo' | 'create' | 'admin' | 'see';
+type Need = 'read' | 'write' | 'moveTo' | 'create' | 'admin' | 'watch' | 'see';

@@ -1,7 +1,9 @@
 import {
   addressOf,
+  advisoryTopicName,
   aliasTargetOf,
   bareName,
+  defaultHost,
   isAdvisoryTopic,
   isNamedQueue,
   isVirtualTopicQueue,
@@ -71,6 +73,7 @@ interface CompiledRule extends PermissionRule {
 }
 
 export const EVERY_GROUP = '*';
+const allAdvisories = DestinationPattern.parse(advisoryTopicName('>'))!;
 /**
  * Names above this length are not looked up in the index. The index caches recent names, and a client could fill that
  * cache with very long ones.
@@ -98,9 +101,14 @@ export class PermissionRules {
   /** Groups with write permission for some destination, for clients with and without a login. */
   readonly #writers: Readonly<Record<'named' | 'anonymous', ReadonlySet<string>>>;
   readonly #limitsCreation: boolean;
+  readonly #seesBroker: (who: Grantee) => boolean;
 
-  /** The patterns must be valid. The rules are those of one virtual host, and all names are plain. */
-  constructor(rules: readonly PermissionRule[]) {
+  /**
+   * The patterns must be valid. The rules are those of one virtual host, and all names are plain. `seesBroker`: see
+   * `HostPermissions`.
+   */
+  constructor(rules: readonly PermissionRule[], seesBroker: (who: Grantee) => boolean = () => false) {
+    this.#seesBroker = seesBroker;
     this.#rules = rules.flatMap((rule) => {
       const pattern = DestinationPattern.parse(withUserLevel(rule.match, '*'));
       return pattern === undefined ? [] : [{ ...rule, pattern, isPerUser: rule.match.includes(USER_PLACEHOLDER) }];
@@ -135,11 +143,29 @@ export class PermissionRules {
 
   /** Returns whether each entry that applies to the destination gives the client this permission. */
   grants(who: Grantee, wanted: 'read' | 'write' | 'moveTo' | 'create', destination: string): boolean {
+    if (wanted === 'read' && matchesAdvisories(destination) && allAdvisories.overlaps(destination)) {
+      if (!this.#grantsAdvisories(who, destination)) return false;
+      if (isAdvisoryTopic(destination)) return true;
+    }
     const isGrantedBy = (rule: PermissionRule): boolean =>
       allows(wanted === 'moveTo' ? [...rule.write, ...rule.admin] : (rule[wanted] ?? [EVERY_GROUP]), who.groups);
     return this.#namesOf(who.user, destination).every((name) =>
       this.#holdsInEntries(who.user, name, isGrantedBy, wanted === 'read'),
     );
+  }
+
+  /**
+   * Advisories name all users and destinations, so a wide entry such as `/topic/>` does not grant them. Where such an
+   * entry applies, they are for those who watch or administer everything that they report on.
+   */
+  #grantsAdvisories(who: Grantee, destination: string): boolean {
+    // The advisories of the default host also report on the other hosts.
+    const isOfOwnHost = this.#rules[this.#ofBroker]?.host !== defaultHost;
+    const seesAll = this.#seesBroker(who) || (isOfOwnHost && (this.isAdmin(who, null) || this.isWatcher(who, null)));
+    const isGrantedBy = ({ match, read }: PermissionRule): boolean =>
+      isAdvisoryTopic(match) ? allows(read, who.groups) : seesAll;
+    const name = isAdvisoryTopic(destination) ? destination : allAdvisories.text;
+    return this.#holdsInEntries(who.user, name, isGrantedBy, false);
   }
 
   /** Returns whether the client has admin permission for the destination, or with null for the whole broker. */

@@ -91,10 +91,16 @@ export function targetOf({ routeOptions: { url = '' }, params, namedHost }: Fast
   return { url, vhost: (params as { readonly vhost?: string }).vhost, namedHost };
 }
 
+/** Whether a monitoring tool needs `watch` to get all figures from this route, and gets fewer without an error. */
+export function needsWatch(route: string): boolean {
+  return /^\/(?:metrics|api\/(?:vhosts\/:vhost\/)?(?:connections|channels|consumers)(?:\/:vhost)?)$/.test(route);
+}
+
 /** What a user gets from a route under these settings. */
 export function viewOfTarget(target: ScopeTarget, security: Security, access: Access): MonitorView {
   const found = findScope(target, security, access);
-  if (found === null) return { isWhole: true, hosts: [defaultHost, ...security.virtualHosts.keys()] };
+  const isWhole = !needsWatch(target.url) || access.denies('see', null) === null;
+  if (found === null) return { isWhole, hosts: [defaultHost, ...security.virtualHosts.keys()] };
   return 'code' in found ? found.reason : { isWhole: found.scope.seesBroker(), hosts: hostsIn(found.scope) };
 }
 

@@ -1,11 +1,12 @@
 import { findDenied, fullAccess, planUnqualified } from '@lockstep/core';
 import type { Access, Action, Admission, Plan } from '@lockstep/core';
 import { aliasTargetOf, sleep } from '@lockstep/kernel';
-import type { Address, Clock, Random } from '@lockstep/kernel';
+import type { Address, Clock, Logger, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
 import type { AdminPort, AdmissionDecision, EntryPointRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
 
-import { viewOfTarget } from '../hosts/scopes.ts';
+import { needsWatch, viewOfTarget } from '../hosts/scopes.ts';
+import { watchesHost } from '../visible-clients.ts';
 import type { ScopeTarget } from '../hosts/scopes.ts';
 import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import { isHealthCheck } from './rights.ts';
@@ -25,6 +26,7 @@ const waitMs: Readonly<Record<RequestKind, number>> = {
   change: 6000,
 };
 const pollMs = 10;
+const warnedUsersMax = 100;
 /** As the `temporaryOwner` of `Access.denies`: a client of the user that has no temporary destinations. */
 const anyConnection = '';
 
@@ -63,6 +65,7 @@ export interface AdminAuthenticatorOptions {
   readonly cookie: string;
   readonly clock: Clock;
   readonly random: Random;
+  readonly log?: Pick<Logger, 'warn'>;
 }
 
 /** Headers of a request that identify the user. */
@@ -90,6 +93,7 @@ export class AdminAuthenticator {
   /** Name of the cookie that holds the session of a page. */
   readonly cookie: string;
   readonly #options: AdminAuthenticatorOptions;
+  readonly #warnedUsers = new Set<string>();
   readonly #sessions: LoginSessions;
 
   constructor(options: AdminAuthenticatorOptions) {
@@ -199,6 +203,17 @@ export class AdminAuthenticator {
         (isHealthCheck(target.url) ? null : this.#explainClosedPort(login, security)) ??
         viewOfTarget(target, security, login),
     });
+  }
+
+  /** Warns once of each login that gets only a part of the figures, because its monitoring tool cannot notice that. */
+  warnOfPartialView(route: string, access: Access, hosts: readonly string[]): void {
+    const { user } = access;
+    if (user === null || this.#warnedUsers.has(user) || this.#warnedUsers.size === warnedUsersMax) return;
+    if (!needsWatch(route) || hosts.every((host) => watchesHost(access, host))) return;
+    this.#warnedUsers.add(user);
+    this.#options.log?.warn(
+      `${route} shows user ${user} only its own connections and the destinations for which it has a permission: for all figures, give it \`watch\` in the permission with match: '>'`,
+    );
   }
 
   #explainClosedPort(

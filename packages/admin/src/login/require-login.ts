@@ -14,7 +14,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
 import { isHealthCheck, isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
-import { enterScope, targetOf } from '../hosts/scopes.ts';
+import { enterScope, hostsIn, targetOf } from '../hosts/scopes.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -109,7 +109,10 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const shutOut = isHealthCheck(url!) && !access.restriction ? null : gate.explainClosedPort(access);
     if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
     if (confine() !== undefined) return reply;
-    if (url === '/metrics' || isRabbitMqRoute(url!)) gate.noteMonitor(targetOf(request), access);
+    if (url === '/metrics' || isRabbitMqRoute(url!)) {
+      gate.noteMonitor(targetOf(request), access);
+      gate.warnOfPartialView(url!, request.access, hostsIn(request.hostScope));
+    }
     const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });

@@ -3,7 +3,7 @@ import { hostOf } from '@lockstep/kernel';
 import type { ConnectionView, LinkView, SubscriptionView } from '@lockstep/node';
 
 import { inSlices, streamList } from '../answers.ts';
-import { sees } from '../visible.ts';
+import { createConnectionFilter, createSubscriptionFilter } from '../visible-clients.ts';
 import { columnSelector, nodeName, refuseCall, toRabbitName, toVhost } from './requests.ts';
 import type { AddCall, Row } from './requests.ts';
 
@@ -14,7 +14,7 @@ export function addClientCalls(get: AddCall): void {
     for (const path of [kind, `vhosts/:vhost/${kind}`]) {
       get(path, async (request, reply, vhost) => {
         const { items } = await request.node.services.clients.all('connections');
-        return sendRows(request, reply, inSlices(items), (one) => ({
+        return sendRows(request, reply, inSlices(items, createConnectionFilter(request.access)), (one) => ({
           vhost: toVhost(one.host, vhost),
           ...describe(one),
         }));
@@ -23,8 +23,9 @@ export function addClientCalls(get: AddCall): void {
   }
   for (const path of ['consumers', 'consumers/:vhost']) {
     get(path, async (request, reply, vhost) => {
-      const { items } = await request.node.services.clients.all('subscriptions');
-      const visible = inSlices(items, ({ destination }) => sees(request.access, destination));
+      const { clients } = request.node.services;
+      const { items } = await clients.all('subscriptions');
+      const visible = inSlices(items, await createSubscriptionFilter(clients, request.access));
       return sendRows(request, reply, visible, (one) => describeConsumer(one, toVhost(hostOf(one.destination), vhost)));
     });
   }

@@ -15,7 +15,8 @@ import {
   timestampSchema,
 } from '../answers.ts';
 import { listQuery, inputOf } from '../inputs.ts';
-import type { TypedServer } from '../typed-server.ts';
+import type { AdminNode, TypedServer } from '../typed-server.ts';
+import { createConnectionFilter, createSubscriptionFilter, watchesHost } from '../visible-clients.ts';
 import { sees, seesAll } from '../visible.ts';
 
 const waiting = {
@@ -144,16 +145,26 @@ function withVisibleDestinations(row: ClientRow, access: Access): ClientRow {
   return { ...row, sendsTo: row.sendsTo.filter(({ destination }) => isVisible(destination)) };
 }
 
+/** Undefined: the user sees all rows. */
+async function createFilter(
+  kind: keyof typeof lists,
+  { services }: AdminNode,
+  access: Access,
+): Promise<((row: ClientRow) => boolean) | undefined> {
+  if (seesAll(access) || (access.host !== undefined && watchesHost(access, access.host))) return undefined;
+  if (kind === 'topics') return (row) => sees(access, (row as TopicView).name);
+  const filter =
+    kind === 'connections' ? createConnectionFilter(access) : await createSubscriptionFilter(services.clients, access);
+  return filter as (row: ClientRow) => boolean;
+}
+
 /** Adds the lists of clients on all nodes. Every node answers them. */
 export function addClientRoutes(server: TypedServer): void {
   for (const kind of ['topics', 'subscriptions', 'connections'] as const) {
     const { summary, row } = lists[kind];
     const schema = { summary, description, querystring: listQuery(kind), answers: { 200: listAnswer<object>(row) } };
     server.get(`/api/v1/${kind}`, { schema }, async ({ query: listRequest, access, node }, reply) => {
-      const isVisible =
-        kind === 'connections' || seesAll(access)
-          ? undefined
-          : (one: ClientRow) => 'user' in one || sees(access, 'name' in one ? one.name : one.destination);
+      const isVisible = await createFilter(kind, node, access);
       const found = await (listRequest === null
         ? node.services.clients.all(kind)
         : node.services.clients.list(kind, listRequest, isVisible));

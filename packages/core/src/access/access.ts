@@ -10,6 +10,8 @@ export type Action =
   | 'write'
   /** Learn that the destination exists, and its size. */
   | 'see'
+  /** Learn the names and addresses of the clients that use the destination. */
+  | 'watch'
   /** Consume a durable subscription together with other clients. */
   | 'share'
   /** Use the name of this queue as `x-queue-name`. */

@@ -91,6 +91,11 @@ export function formatClient({
   return `${name} on node ${node}${details === '' ? '' : ` (${escapeControls(details)})`}`;
 }
 
+/** Removes the addresses, users and client-ids that `formatClient` has written. The text may come from another node. */
+export function withoutClientDetails(text: string): string {
+  return text.replaceAll(/((?:session \S+|a consumer) on node \S+) \([^)]*\)/g, '$1');
+}
+
 /** For example `2 messages, of at most 2, for 12 s`. */
 export function formatHeldMessages(consumer: ConsumerDescription): string {
   const { messages, messagesMax, bytes, bytesMax } = consumer;

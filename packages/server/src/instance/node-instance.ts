@@ -178,7 +178,7 @@ export class NodeInstance {
     await this.#openAdmin(
       { keepAlive, slots: slots.admin, createServer: createAdminServer },
       {
-        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), security, clock, random }),
+        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), security, clock, random, log }),
         security,
         policies: destinations,
         exchanges: (host) => (this.reloader.exchangeNames ?? exchangeNames).of(host),

@@ -104,7 +104,7 @@ export function checkDisclosures(scene: Scene): LawCheck {
       const own = JSON.stringify([parameters, query, body]);
       if (!isGranted(scene, exchange, (rights) => mayUseAdminPort(scene, rights))) judgeUsers(exchange, own);
       // The manual says that these routes are open to all users of the admin port.
-      else if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
+      else if (/\/(?:links|backlogs)$/.test(route)) return;
       // A message names its origin to all who may read it.
       if (route.endsWith('/messages') && isDone(exchange)) return;
       if (route.endsWith('/explain') && isDone(exchange) && explainsReadDeadLetters(exchange)) return;

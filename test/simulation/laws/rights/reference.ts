@@ -61,6 +61,14 @@ export class Rights {
   may(permission: Permission, host: string, name: string): boolean {
     if (!this.mayEnter(host)) return false;
     if (this.#settings.permissions === undefined) return true;
+    const isAdvisory = (text: unknown): boolean => String(text).startsWith('/topic/ActiveMQ.Advisory.');
+    if (permission === 'read' && isAdvisory(name)) {
+      const scope = host === '/' ? null : host;
+      const seesAll = this.hasForAll('admin', scope) || this.hasForAll('watch', scope);
+      return this.#entriesFor(host, name).every((entry) =>
+        isAdvisory(entry?.['match']) ? this.#isIn(entry, 'read') : seesAll,
+      );
+    }
     const grants = (entry: Entry | undefined): boolean =>
       (permission === 'create' && entry?.['create'] === undefined) || this.#isIn(entry, permission);
     return this.#entriesFor(host, name).every(grants);
