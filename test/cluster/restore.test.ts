@@ -305,6 +305,15 @@ t.test('a broker with another id gets the settings without the links', async (t)
     const { stdout } = await at(copy, 'settings', 'show');
     t.match(stdout, 'maxDeliveries');
     t.notMatch(stdout, 'hub');
+    // The chart's Job applies the usual settings after each upgrade.
+    await at(copy, 'policies', 'set', '/queue/q', 'maxDeliveries=3');
+    for (const round of ['first', 'second']) {
+      const applied = await at(copy, 'settings', 'apply', settings, '--yes');
+      t.match(applied, { code: 0, stderr: /the links stay as they are.*--with-links/ }, round);
+    }
+    t.match(await at(copy, 'settings', 'show'), { stdout: /^(?![^]*hub)[^]*maxDeliveries: 2/ });
+    await at(copy, 'settings', 'apply', settings, '--yes', '--with-links');
+    t.match(await at(copy, 'settings', 'show'), { stdout: /hub/ });
     await staging.kill(copy);
     rmSync(copy.data, { recursive: true });
   }
@@ -529,4 +538,49 @@ t.test('a purged forward queue gets its messages back, and no other link gets th
   await at(node, 'import', seed, '--partial');
   t.match(await restore(), { stdout: /^1 message imported.*newer messages have taken their place/s });
   t.same(await waiting('?queue=/forward/lyon'), ['/topic/a newer lyon', '/topic/b x lyon']);
+});
+
+t.test('the jobs that a worker held are marked as redelivered after an export and an import', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  await send(node, '/queue/unread', 'new');
+  const files: string[] = [];
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+    await send(node, `/queue/${signal}`, 'held');
+    const worker = await RawClient.connected(node.stompPort);
+    worker.say(`SUBSCRIBE\nid:0\ndestination:/queue/${signal}\nack:client-individual\n\n\0`);
+    await worker.frame('MESSAGE');
+    await cluster.kill(node, signal);
+    files.push(join(cluster.directory, signal));
+    await lockstep('export', node.data, files.at(-1)!);
+    cluster.revive(node);
+    await cluster.master();
+  }
+  await cluster.kill(node);
+  rmSync(node.data, { recursive: true });
+  await lockstep('import', node.data, files[0]!, '--broker', 'test', '--only', 'SIGTERM');
+  cluster.revive(node);
+  await cluster.master();
+  for (const queue of ['SIGKILL', 'unread']) await at(node, 'import', files[1]!, '--only', queue);
+  const consumer = await RawClient.connected(node.stompPort);
+  consumer.say('SUBSCRIBE\nid:0\ndestination:/queue/>\n\n\0');
+  await until('all messages', () => consumer.count('MESSAGE') === 3);
+  consumer.drop();
+  const messages = consumer.frames.filter(({ command }) => command === 'MESSAGE');
+  t.same(Object.fromEntries(messages.map(({ headers }) => [headers['destination'], headers['redelivered'] === 'true'])), {
+    '/queue/SIGTERM': true,
+    '/queue/SIGKILL': true,
+    '/queue/unread': false,
+  });
+});
+
+t.test('a limit that a stream ignores is named when it is set', async (t) => {
+  const [, node] = await startSingle(t);
+  const byPolicy = await at(node, 'policies', 'set', '/queue/events', 'stream=true', 'maxBytes=10GiB');
+  t.match(byPolicy, { code: 0, stderr: /maxBytes.*has no effect on a stream: set `retainBytes` instead/ });
+  const client = await RawClient.connected(node.stompPort);
+  client.say('SEND\ndestination:/queue/declared\nx-queue-type:stream\nreceipt:r\n\nx\0');
+  await client.receipt('r');
+  client.drop();
+  const declared = await at(node, 'policies', 'set', '/queue/declared', 'maxBytes=10GiB');
+  t.match(declared, { code: 0, stderr: /`retainBytes` instead\), and so none on \/queue\/declared/ });
 });

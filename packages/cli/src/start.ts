@@ -5,7 +5,7 @@ import { formatAddress } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { BrokerNode, nodeLimits } from '@lockstep/node';
 import type { BrokerNodeOptions, ListenerKind, RunningNode } from '@lockstep/node';
-import { GarbageCollector, ProcessMemory, usableCores } from '@lockstep/platform';
+import { becomeOwnerOf, GarbageCollector, hasOtherOwner, ProcessMemory, usableCores } from '@lockstep/platform';
 import type { AuditEvent } from '@lockstep/security';
 import { logOutput, NodeInstance, startFailure } from '@lockstep/server';
 import type { StartedNode, StartNode } from '@lockstep/server';
@@ -33,8 +33,11 @@ export async function start(
 ): Promise<void> {
   const read = (): Promise<NodeSettings> => readConfig(config, flags, process.env, anonymous);
   const settings = await read();
-  const instance = await NodeInstance.open(settings, await logOutput(settings.log.pretty));
+  const output = await logOutput(settings.log.pretty);
+  const changesUser = hasOtherOwner(settings.data);
+  const instance = await NodeInstance.open(settings, output, 'flags', () => becomeOwnerOf(settings.data));
   const { log, logs, reloader } = instance;
+  if (changesUser) log.info('started as root: running as the owner of the data directory', { uid: process.getuid!() });
   const shutdown = new Shutdown(instance);
   shutdown.watchProcess();
   if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();

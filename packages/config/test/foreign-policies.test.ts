@@ -39,6 +39,15 @@ t.test('keys that cannot work together are reported', async (t) => {
   t.same(warningsOf({ match: '/queue/>', deleteIdle: '1h' }), []);
 });
 
+t.test('keys that cannot apply to the destinations of their entry get a warning', async (t) => {
+  t.match(warningsOf({ match: '/queue/a', stream: true, maxMessages: 5 }), [/maxMessages.*set `retain` instead/]);
+  t.match(warningsOf({ match: '/queue/a', sharedSubscriptions: true }), [/has no effect on queues/]);
+  t.match(warningsOf({ match: '/topic/a', subscribeByName: true }), [/has no effect on topics/]);
+  t.match(warningsOf({ match: '/queue/a', rateLimitPeriod: '1m' }), [/has no effect without `rateLimit`/]);
+  t.same(warningsOf({ match: '/queue/a', stream: true, maxBytes: 0, retainBytes: '1GiB' }), []);
+  t.same(warningsOf({ match: '/queue/a', retainFor: '1h' }), [], 'a client can make the queue a stream');
+});
+
 t.test('patterns and keys that have no effect on a forward queue get a warning', async (t) => {
   t.match(
     warningsOf({ match: '/forward/>', maxMessages: 5 }).join(),

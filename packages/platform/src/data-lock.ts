@@ -9,7 +9,6 @@ import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 
 import { freeDiskSpace } from './free-disk-space.ts';
-import { returnFilesToOwner } from './file-owner.ts';
 import {
   describeThisProcess,
   findLiveHolder,
@@ -99,12 +98,10 @@ export class DataLock {
     if (this.#state === 'lost') throw new DataLockLostError(this.#directory);
   };
 
-  /** Releases the directory, and returns its files to their owner if root has created some. Further calls have no effect. */
+  /** Releases the directory. Further calls have no effect. */
   async release(): Promise<void> {
     if (this.#state === 'released') return;
     this.#state = 'released';
-    // A failure is ignored: if a file still belongs to root, the node names that file at its next start.
-    await returnFilesToOwner(this.#directory).catch(() => {});
     clearInterval(this.#timer);
     this.#watcher?.close();
     const isOwn = (await readFile(this.#path, 'utf8').catch(() => null)) === this.#content;

@@ -1,11 +1,8 @@
 import { createHash } from 'node:crypto';
 import {
   appendFileSync,
-  chownSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
-  statSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
@@ -94,41 +91,6 @@ t.test('lock files of failed starts are removed, but not that of a running proce
 
 t.test('locking a missing directory fails', async (t) => {
   await t.rejects(lockDataDirectory(`${t.testdir()}/no`), { code: 'ENOENT' });
-});
-
-t.test('files that root creates belong to the owner of the directory after the release', async (t) => {
-  const directory = t.testdir();
-  const self = process.getuid!();
-  // Only root can give files away. Any other user keeps them.
-  const owner = self === 0 ? 65_534 : self;
-  chownSync(directory, owner, process.getgid!());
-  const lock = await lockDataDirectory(directory);
-  mkdirSync(`${directory}/journal`);
-  writeFileSync(`${directory}/journal/1.log`, '');
-  await lock.release();
-  for (const name of ['journal', 'journal/1.log']) t.equal(statSync(`${directory}/${name}`).uid, owner, name);
-});
-
-t.test('root gives away no file that a link in the directory leads to, except in folders of the owner', async (t) => {
-  const place = t.testdir({
-    system: { passwords: '', linked: '', hard: '' },
-    data: {
-      system: t.fixture('symlink', '../system'),
-      file: t.fixture('symlink', '../system/linked'),
-      hard: t.fixture('link', '../system/hard'),
-      journal: t.fixture('symlink', '../disk'),
-      loop: t.fixture('symlink', '.'),
-      snapshots: { system: t.fixture('symlink', '../../system') },
-    },
-    disk: { '1.log': '', system: t.fixture('symlink', '../system') },
-  });
-  const self = process.getuid!();
-  const owner = self === 0 ? 65_534 : self;
-  for (const name of ['data', 'disk']) chownSync(`${place}/${name}`, owner, process.getgid!());
-  await (await lockDataDirectory(`${place}/data`)).release();
-  const ownerOf = (name: string): number => statSync(`${place}/${name}`).uid;
-  for (const name of ['', 'passwords', 'linked', 'hard']) t.equal(ownerOf(`system/${name}`), self, `system/${name}`);
-  for (const name of ['disk/1.log', 'data/snapshots']) t.equal(ownerOf(name), owner, name);
 });
 
 t.test('a lock that is not a file is reported', async (t) => {

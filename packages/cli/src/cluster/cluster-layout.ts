@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-import { lockDataDirectory } from '@lockstep/platform';
+import { becomeOwnerOf, lockDataDirectory } from '@lockstep/platform';
 import type { DataLock } from '@lockstep/platform';
 
 import { readNodeIds, readShape, writeClusterFile } from './cluster-file.ts';
@@ -127,6 +127,7 @@ export async function claimClusterDirectory(
   shape?: string,
 ): Promise<DataLock> {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
+  becomeOwnerOf(directory);
   const lock = await lockDataDirectory(directory);
   const ids = layout.map(({ id }) => id);
   const previousIds = readNodeIds(directory);

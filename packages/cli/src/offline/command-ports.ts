@@ -1,13 +1,13 @@
 import { createReadStream, statSync } from 'node:fs';
 
 import type { Disk } from '@lockstep/kernel';
-import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
 import { requireKnownFormats, requireStoppedNode, surveyFiles } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
+import { InputDisk, readOpenInput } from './open-inputs.ts';
 
 /** The machine on which a command runs. The simulation has its own. Paths are absolute, or relative to the working directory. */
 export interface MachinePorts {
@@ -29,7 +29,7 @@ export interface CommandPorts extends MachinePorts {
 }
 
 export const thisMachine: MachinePorts = {
-  diskOf: (directory) => new NodeDisk(directory),
+  diskOf: (directory) => new InputDisk(directory),
   isDirectory: (path) => {
     const found = statSync(path, { throwIfNoEntry: false });
     if (found === undefined) throw new CommandError(exitCodes.usage, `${path} does not exist`);
@@ -37,11 +37,11 @@ export const thisMachine: MachinePorts = {
   },
   survey: async (directory, quiet) => {
     await requireKnownFormats(await requireStoppedNode(directory));
-    return surveyFiles(new NodeDisk(directory), quiet);
+    return surveyFiles(new InputDisk(directory), quiet);
   },
   // `statSync` comes first, so that it throws for a missing file. A stream of that file would emit an error that nobody
   // handles, and end the process.
-  read: (file) => ({ bytes: statSync(file).size, chunks: createReadStream(file) }),
+  read: (file) => readOpenInput(file) ?? { bytes: statSync(file).size, chunks: createReadStream(file) },
   print: printText,
   warn: printError,
 };

@@ -26,6 +26,7 @@ import { checkExport, refuseHostRemoval } from './check-export.ts';
 import type { CheckedExport, CheckExportFlags } from './check-export.ts';
 import { thisMachine } from './command-ports.ts';
 import { readTargetQueue } from './export-lines.ts';
+import { withOpenInputs } from './open-inputs.ts';
 import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { describeFullHost, formatCount } from './texts.ts';
@@ -51,7 +52,8 @@ export async function importMessages(data: string, file: string, flags: ImportFl
   const { damages, settings } = checked;
   const messages = await withFileErrors(directory, 'nothing was imported: %s', async () => {
     const owner = await ownerOf(directory, flags);
-    return whileLocked(directory, (disk) => importIntoDisk(disk, owner, checked, flags), owner);
+    const write = (disk: Disk): Promise<number> => importIntoDisk(disk, owner, checked, flags);
+    return withOpenInputs([file], directory, () => whileLocked(directory, write, owner));
   });
   if (flags.json === true) printText(jsonText({ data: directory, file: resolve(file), messages, damages }));
   else {

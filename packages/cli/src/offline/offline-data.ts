@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { storedFormats } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { lockDataDirectory, NodeDisk, requireUnlocked } from '@lockstep/platform';
+import { asOwnerOf, lockDataDirectory, NodeDisk, requireUnlocked } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printError, programVersion } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
 import { checkStoredFormats, surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
@@ -68,18 +68,23 @@ export async function withFileErrors<Result>(
   }
 }
 
-/** Lets `change` write to a data directory while no node can. With an `owner`, a missing directory is created. */
-export async function whileLocked<Result>(
+/**
+ * Lets `change` write to a data directory while no node can, as the user who owns the directory. With an `owner`, a
+ * missing directory is created.
+ */
+export function whileLocked<Result>(
   directory: string,
   change: (disk: Disk) => Promise<Result>,
   owner?: DataOwner,
 ): Promise<Result> {
-  const lock = await (owner === undefined ? lockDataDirectory(directory) : claimDataDirectory(directory, owner));
-  try {
-    return await change(lock.protect(new NodeDisk(directory)));
-  } finally {
-    await lock.release();
-  }
+  return asOwnerOf(directory, async () => {
+    const lock = await (owner === undefined ? lockDataDirectory(directory) : claimDataDirectory(directory, owner));
+    try {
+      return await change(lock.protect(new NodeDisk(directory)));
+    } finally {
+      await lock.release();
+    }
+  });
 }
 
 /** Read-only. @throws CommandError if a newer version has written data that this one can neither check nor repair */

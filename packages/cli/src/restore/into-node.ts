@@ -25,6 +25,7 @@ import { thisMachine } from '../offline/command-ports.ts';
 import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
+import { withOpenInputs } from '../offline/open-inputs.ts';
 import { formatCount } from '../offline/texts.ts';
 import { byLatestEnd, sharedEnd } from '../reconcile/compare-logs.ts';
 import type { Lineage } from '../reconcile/compare-logs.ts';
@@ -66,7 +67,7 @@ export async function restoreIntoNode(
   const [first] = named as [string];
   const isOneFile = named.length === 1 && !thisMachine.isDirectory(first);
   if (isOneFile && (!(await hasLogOrState(first, thisMachine)) || (await isDamagedExport(first, flags, thisMachine))))
-    return follow(await planImport(first, target, flags), flags);
+    return follow(await planImport(first, target, flags), named, flags);
   const sources = await withSetAside(named, thisMachine);
   await withSources(sources, flags, thisMachine, async (logs) => {
     const brokers = [...new Set(logs.map(({ broker }) => broker))];
@@ -93,7 +94,7 @@ export async function restoreIntoNode(
     const plan = isInPlace
       ? await planRecovery(directory, flags)
       : await planInstall(ordered, { ...target, directory });
-    await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, flags);
+    await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, isInPlace ? [] : sources, flags);
   });
 }
 
@@ -147,13 +148,15 @@ function requireLatest(own: Source, states: readonly Source[]): void {
   );
 }
 
+/** `inputs`: the files and directories that the plan reads. */
 async function follow(
   { directory, lines, isIncomplete, carryOut }: NodePlan,
+  inputs: readonly string[],
   { yes = false, json = false }: NodeRestoreFlags,
 ): Promise<void> {
   const print = (text: string): void => void (json || printText(text));
   print(lines.join('\n'));
-  if (yes) await carryOut();
+  if (yes) await withOpenInputs(inputs, directory, carryOut);
   if (json) printText(jsonText({ done: yes, data: directory, description: lines, isIncomplete }));
   if (!yes) {
     print(

@@ -1,10 +1,12 @@
 import { accessSync, constants, createWriteStream, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 
 import { readNodeIdentity } from '@lockstep/config';
 import { readLines } from '@lockstep/node';
+import { asOwnerOf } from '@lockstep/platform';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { keptPosition, readIdentity } from '@lockstep/raft-log/offline';
 
@@ -44,7 +46,7 @@ export async function restore(named: readonly string[], flags: RestoreFlags): Pr
       throw new CommandError(error.exitCode, `${error.message}\n${remedy}`, error);
     });
   } finally {
-    copies.remove();
+    await copies.remove();
   }
 }
 
@@ -78,19 +80,23 @@ class SourceCopies {
   async readable(source: string): Promise<string> {
     if (source !== '-' && (thisMachine.isDirectory(source) || (await isPlainFile(source)))) return resolve(source);
     const parent = this.#parent ?? (await findTemporaryFolder());
-    mkdirSync(parent, { recursive: true, mode: 0o700 });
-    this.#folders.push(mkdtempSync(join(parent, 'restore-input-')));
-    const copy = join(this.#folders.at(-1)!, 'backup.jsonl');
-    const chunks = source === '-' ? process.stdin : thisMachine.read(source).chunks;
+    // The source is opened first, because the owner of `parent` may not be allowed to read it.
+    const chunks = source === '-' ? process.stdin : (await open(source)).createReadStream();
     async function* lines(): AsyncGenerator<string, void> {
       for await (const line of readLines(chunks)) yield `${line}\n`;
     }
-    await pipeline(lines, createWriteStream(copy, { highWaterMark: 1024 * 1024 }));
-    return copy;
+    return asOwnerOf(parent, async () => {
+      mkdirSync(parent, { recursive: true, mode: 0o700 });
+      this.#folders.push(mkdtempSync(join(parent, 'restore-input-')));
+      const copy = join(this.#folders.at(-1)!, 'backup.jsonl');
+      await pipeline(lines, createWriteStream(copy, { highWaterMark: 1024 * 1024 }));
+      return copy;
+    });
   }
 
-  remove(): void {
-    for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true });
+  async remove(): Promise<void> {
+    for (const folder of this.#folders)
+      await asOwnerOf(dirname(folder), async () => rmSync(folder, { recursive: true, force: true }));
   }
 }
 

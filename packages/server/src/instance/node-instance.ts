@@ -97,11 +97,13 @@ export class NodeInstance {
 
   /**
    * Reads certificates and secrets, locks the data directory and opens the log. Nothing listens yet.
+   * `beforeLock` is called when the files have been read, and nothing has been written.
    * @throws CommandError
    */
-  static async open(settings: NodeSettings, output: LogOutput, names: SettingNames = 'flags'): Promise<NodeInstance> {
+  static async open(settings: NodeSettings, output: LogOutput, names: SettingNames = 'flags', beforeLock: () => void = () => {}): Promise<NodeInstance> {
     const secret = readSecret(settings);
     const certificates = readCertificates(settings);
+    beforeLock();
     const clock = new NodeClock();
     const { broker, node, data } = settings;
     const lock = await claimDataDirectory(data, { broker, node }, names, (text) => {
