@@ -566,11 +566,14 @@ t.test('the jobs that a worker held are marked as redelivered after an export an
   await until('all messages', () => consumer.count('MESSAGE') === 3);
   consumer.drop();
   const messages = consumer.frames.filter(({ command }) => command === 'MESSAGE');
-  t.same(Object.fromEntries(messages.map(({ headers }) => [headers['destination'], headers['redelivered'] === 'true'])), {
-    '/queue/SIGTERM': true,
-    '/queue/SIGKILL': true,
-    '/queue/unread': false,
-  });
+  t.same(
+    Object.fromEntries(messages.map(({ headers }) => [headers['destination'], headers['redelivered'] === 'true'])),
+    {
+      '/queue/SIGTERM': true,
+      '/queue/SIGKILL': true,
+      '/queue/unread': false,
+    },
+  );
 });
 
 t.test('a limit that a stream ignores is named when it is set', async (t) => {

@@ -55,7 +55,9 @@ class Backlog {
     let refused: string | null = null;
     for (let left = count; left > 0 && refused === null; left -= 64) {
       const numbers = Array.from({ length: Math.min(left, 64) }, () => this.#next++);
-      const answers = numbers.map((number) => client.send(isLog(number) ? '/queue/logs' : destination, String(number).padEnd(bodyBytes)));
+      const answers = numbers.map((number) =>
+        client.send(isLog(number) ? '/queue/logs' : destination, String(number).padEnd(bodyBytes)),
+      );
       // The ERROR ends the connection, and answers all later SENDs too.
       const results = await Promise.all(answers);
       this.confirmed.push(...numbers.filter((number, i) => results[i] === 'RECEIPT' && !isLog(number)));

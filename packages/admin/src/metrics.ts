@@ -213,7 +213,8 @@ function addDestinationAlarms(metrics: Metrics, alarms: readonly Alarm[], { isVi
   const help = '1 for each alarm of this node about a queue or topic.';
   const gauge = metrics.gauge('destination_alarms', help, 'destination', 'host', 'code');
   for (const { code, about } of alarms)
-    if (about !== null && hasPrefix(about) && isVisible(about)) gauge.set({ ...labelsOf('destination', about), code }, 1);
+    if (about !== null && hasPrefix(about) && isVisible(about))
+      gauge.set({ ...labelsOf('destination', about), code }, 1);
 }
 
 function addDisk(metrics: Metrics, { disk }: NodeStatus): void {
@@ -435,7 +436,11 @@ function addTopics(metrics: Metrics, { items, matched }: Page<TopicView>): void 
   );
 }
 
-function addTopicDrops(metrics: Metrics, drops: RunningNode['services']['topicDrops']['local'], { isVisible }: Omissions): void {
+function addTopicDrops(
+  metrics: Metrics,
+  drops: RunningNode['services']['topicDrops']['local'],
+  { isVisible }: Omissions,
+): void {
   const help = 'Topic messages that this node dropped, once for each subscriber that missed them';
   const all = metrics.counter('messages_missed', `${help}.`, 'reason');
   for (const [reason, messages] of Object.entries(drops.totals)) all.inc({ reason }, messages);

@@ -40,16 +40,14 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
     if (!(error instanceof ConfigError && mayBeDocument && error.problems.every(({ isOfNode }) => isOfNode)))
       throw error;
     const needs = error.message.split('\n');
-    for (const warning of [...checkDocument(yaml.values, yaml), ...needs])
-      console.error(`warning: ${warning}`);
+    for (const warning of [...checkDocument(yaml.values, yaml), ...needs]) console.error(`warning: ${warning}`);
     return printText(`${file} is valid as the settings of a broker, for \`lockstep settings apply\``);
   }
   readSecret(settings);
   const untrusted = await checkCertificates(settings);
   const unprotected = brokerHasUsers(settings.data) ? [] : settings.unprotected;
   const closed = unprotected.map((text) => `${text}; the node refuses clients until the broker has users`);
-  for (const warning of [...settings.warnings, ...closed, ...untrusted])
-    console.error(`warning: ${warning}`);
+  for (const warning of [...settings.warnings, ...closed, ...untrusted]) console.error(`warning: ${warning}`);
   const members = settings.cluster.members.length;
   const position = members === 1 ? 'the only node' : `one of ${members} nodes`;
   printText(`${file} is valid: node '${settings.node}' of broker '${settings.broker}', ${position}`);

@@ -1,9 +1,4 @@
-import {
-  DestinationIndex,
-  DestinationPattern,
-  hasWildcard,
-  parsePolicyPattern,
-} from '@lockstep/core';
+import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
 import {
   aliasTargetOf,
@@ -67,11 +62,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     }
   }
   warnings.push(...findPlainPlaceholders(values), ...findUnusedIdleTimes(values));
-  warnings.push(
-    ...findUnreachableQueues(values),
-    ...findLoneAliasStreams(values),
-    ...findUnusedKeys(values, merged),
-  );
+  warnings.push(...findUnreachableQueues(values), ...findLoneAliasStreams(values), ...findUnusedKeys(values, merged));
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
   if (weakHashes !== null) warnings.push({ path: ['users'], given: '', allowed: weakHashes });
   for (const { path } of wronglyEncoded(file?.scalars ?? [])) {

@@ -1,11 +1,5 @@
 import { createHash } from 'node:crypto';
-import {
-  appendFileSync,
-  readdirSync,
-  readFileSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import { DataLockedError, lockDataDirectory } from '../src/data-lock.ts';

@@ -32,7 +32,8 @@ export class HostPermissions {
     const { permissions, virtualHosts = [] } = settings;
     this.#restricted = settings.restricted;
     this.virtualHosts = new Map(virtualHosts.map((host) => [host.name, host]));
-    this.#rules = permissions && new ByHost(permissions, (rules) => new PermissionRules(rules, (who) => this.seesBroker(who)));
+    this.#rules =
+      permissions && new ByHost(permissions, (rules) => new PermissionRules(rules, (who) => this.seesBroker(who)));
     this.#brokerAdmins = permissions?.find(isRuleOfBroker)?.admin ?? [];
     // The broker's watchers come from the first entry for the whole broker, and also from the first one that has
     // `host: '*'`. So an earlier entry for '>' without `host` does not hide the watchers of the entry with `host: '*'`.

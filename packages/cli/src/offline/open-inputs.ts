@@ -42,12 +42,15 @@ async function openAll(path: string): Promise<void> {
   const names = (await stat(path)).isDirectory() ? await readdir(path, { recursive: true }) : [''];
   for (const file of names.map((name) => join(path, name))) {
     const found = await stat(file).catch(() => null);
-    if (found?.isFile() === true && !inputs.has(file)) inputs.set(file, { handle: await open(file), bytes: found.size });
+    if (found?.isFile() === true && !inputs.has(file))
+      inputs.set(file, { handle: await open(file), bytes: found.size });
   }
 }
 
 /** Null: the file is not an open input. */
-export function readOpenInput(file: string): { readonly bytes: number; readonly chunks: AsyncIterable<Uint8Array> } | null {
+export function readOpenInput(
+  file: string,
+): { readonly bytes: number; readonly chunks: AsyncIterable<Uint8Array> } | null {
   const input = inputs.get(resolve(file));
   return input === undefined ? null : { bytes: input.bytes, chunks: chunksOf(input) };
 }

@@ -24,7 +24,13 @@ import {
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
-import { diskAlarms, fillingWitnessAlarms, fullSlaveAlarms, pausedAlarm, witnessDiskAlarms } from '../alarms/disk-alarms.ts';
+import {
+  diskAlarms,
+  fillingWitnessAlarms,
+  fullSlaveAlarms,
+  pausedAlarm,
+  witnessDiskAlarms,
+} from '../alarms/disk-alarms.ts';
 import type { AlarmCheck } from '../alarms/types.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';

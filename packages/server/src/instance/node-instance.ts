@@ -100,7 +100,12 @@ export class NodeInstance {
    * `beforeLock` is called when the files have been read, and nothing has been written.
    * @throws CommandError
    */
-  static async open(settings: NodeSettings, output: LogOutput, names: SettingNames = 'flags', beforeLock: () => void = () => {}): Promise<NodeInstance> {
+  static async open(
+    settings: NodeSettings,
+    output: LogOutput,
+    names: SettingNames = 'flags',
+    beforeLock: () => void = () => {},
+  ): Promise<NodeInstance> {
     const secret = readSecret(settings);
     const certificates = readCertificates(settings);
     beforeLock();
@@ -180,7 +185,14 @@ export class NodeInstance {
     await this.#openAdmin(
       { keepAlive, slots: slots.admin, createServer: createAdminServer },
       {
-        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), security, clock, random, log }),
+        gate: new AdminAuthenticator({
+          ...gateOptions(settings),
+          ...this.#witnessOptions(),
+          security,
+          clock,
+          random,
+          log,
+        }),
         security,
         policies: destinations,
         exchanges: (host) => (this.reloader.exchangeNames ?? exchangeNames).of(host),

@@ -52,7 +52,9 @@ export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
 
 /** Consumers may hold the messages below this position. A restart of their node would mark the same ones. */
 function findHeldBelow({ proposalSequences, messages }: ReplicatedState, queue: Queue): number {
-  const hasConsumers = [...proposalSequences.byNode.values()].some(({ registrations }) => registrations.has(queue.name));
+  const hasConsumers = [...proposalSequences.byNode.values()].some(({ registrations }) =>
+    registrations.has(queue.name),
+  );
   return hasConsumers ? messages.dispatchRange.endOf(queue) : 0;
 }
 

@@ -211,7 +211,9 @@ export class MessageCommands {
       const deliveries = Math.min(deliveriesMax, input.number());
       const flags = input.byte();
       const deadLetter =
-        (flags & importedFlag.deadLetter) === 0 ? null : { reason: this.#names.read(input), originalDestination: this.#names.read(input) };
+        (flags & importedFlag.deadLetter) === 0
+          ? null
+          : { reason: this.#names.read(input), originalDestination: this.#names.read(input) };
       const traits = partTraits(parts[next]!);
       const group = traits?.group ?? 0;
       const isRedelivered = (flags & importedFlag.redelivered) !== 0;
