@@ -38,7 +38,7 @@ const DIFFERENCES = [
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
   'A message with a higher `priority` overtakes others in every queue. At ActiveMQ, it does so only with `prioritizedMessages`.',
-  'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
+  'Users with `admin` for any destination can log in at the admin port, and see the members, links and totals of the broker there.',
 ];
 
 /** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */

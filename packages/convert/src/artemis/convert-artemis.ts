@@ -20,7 +20,7 @@ const DIFFERENCES = [
   'An acceptor also speaks WebSocket. Here that needs a listener `ws` or `wss` with a port of its own.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` is disconnected. At Artemis, its queue grows.',
   'A second connection with the same `client-id` gets an ERROR.',
-  'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
+  'Users with `admin` for any destination can log in at the admin port, and see the members, links and totals of the broker there.',
 ];
 
 /** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */

@@ -88,7 +88,7 @@ export class StoreBench {
     this.durableSnapshot = found.durableSnapshot;
     this.last = storage.recovered.lastIndex;
     const settings = { segmentBytes: options.segmentBytes, compactionBytesPerSecond: 1 };
-    const context = contextWith({ clock: immediateClock, storage, settings });
+    const context = contextWith({ clock: immediateClock, storage, settings, diskLimits: { isShort: false } });
     this.compaction = new Compaction(
       Object.defineProperty(context, 'live', { get: () => this.live }),
       new Throttle(immediateClock),

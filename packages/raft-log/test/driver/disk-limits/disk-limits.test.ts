@@ -73,9 +73,9 @@ t.test('the room of the node is what other programs leave below the hard limit',
   const bench = await new Bench().open();
   const inBlocks = (): number[] => Object.values(bench.limits.room).map((bytes: number) => Math.round(bytes / block));
   await bench.fillWithOtherFiles(38);
-  t.same(inBlocks(), [50, 15]);
+  t.same(inBlocks(), [50, 15, 61]);
   await bench.fillWithOtherFiles(94);
-  t.same(inBlocks(), [0, 1], 'a quarter of the free space is spare');
+  t.same(inBlocks(), [0, 1, 5], 'a quarter of the free space is spare, and a follower may use the reserve');
   const limited = await new Bench().open({ hardLimitBytes: 10 * block });
   limited.ownBytes = 14 * block;
   await limited.runCallbacks();
