@@ -131,7 +131,7 @@ t.test('STOMP allows each user exactly what the permissions grant', async (t) =>
   t.same([sends, receives], [['writer'], ['reader']]);
 });
 
-t.test('the list of connections names only the destinations that the user may see', async (t) => {
+t.test('the list of connections has no other user for the administrator of one queue', async (t) => {
   const client = await RawClient.open(Number(stomp.split(':')[1]));
   t.teardown(() => client.drop());
   client.say('CONNECT\naccept-version:1.2\nhost:h\nlogin:writer\npasscode:secret\n\n\0');
@@ -141,10 +141,11 @@ t.test('the list of connections names only the destinations that the user may se
   };
   const seen = await until('the rates of the client', async () => {
     client.say('SEND\ndestination:/queue/b\n\n\0SEND\ndestination:/queue/a\n\n\0');
-    const [ofOperator, ofRoot] = [await sendsTo('operator'), await sendsTo('root')];
-    return ofOperator !== '' && ofRoot.includes('/queue/b') ? ofOperator : null;
+    return (
+      (await sendsTo('root')).includes('/queue/b') && { own: await sendsTo('writer'), other: await sendsTo('operator') }
+    );
   });
-  t.equal(seen, '/queue/a');
+  t.match(seen, { own: /\/queue\/b/, other: /^$/ });
 });
 
 t.test('a login opens a session, which is used by cookie or token until the logout', async (t) => {

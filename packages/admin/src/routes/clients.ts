@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { splitComposite } from '@lockstep/core';
 import type { Access } from '@lockstep/core';
 import { topicNamed } from '@lockstep/kernel';
 import type { ConnectionView, SubscriptionView, TopicDropView, TopicView } from '@lockstep/node';
@@ -139,12 +138,6 @@ function withoutOthersGroups(row: ClientRow, user: string | null): ClientRow {
   return shown;
 }
 
-function withVisibleDestinations(row: ClientRow, access: Access): ClientRow {
-  if (!('user' in row) || row.sendsTo === undefined) return row;
-  const isVisible = (destination: string): boolean => splitComposite(destination).every((one) => sees(access, one));
-  return { ...row, sendsTo: row.sendsTo.filter(({ destination }) => isVisible(destination)) };
-}
-
 /** Undefined: the user sees all rows. */
 async function createFilter(
   kind: keyof typeof lists,
@@ -171,7 +164,7 @@ export function addClientRoutes(server: TypedServer): void {
       if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
       const shown = (rows: readonly ClientRow[]): readonly ClientRow[] =>
         kind === 'connections' && access.denies('manage', null) !== null
-          ? rows.map((one) => withoutOthersGroups(withVisibleDestinations(one, access), access.user))
+          ? rows.map((one) => withoutOthersGroups(one, access.user))
           : rows;
       if ('page' in found) return reply.send({ ...found.page, items: shown(found.page.items) });
       return reply.type('application/json').send(streamList(inSlices(shown(found.items), isVisible)));

@@ -21,7 +21,6 @@ export class StoreMaintenance {
   readonly #scrubThrottle: Throttle;
   readonly #pauses: Throttle;
   #hasWork = true;
-  #wasShort = false;
   /** See `makeRoomFor`. */
   #offered: OfferedSnapshot | null = null;
   /** Called when compaction has nothing more to do. */
@@ -52,6 +51,7 @@ export class StoreMaintenance {
   }
 
   start(): void {
+    this.#context.diskLimits.onShort = () => this.wake();
     const onError = (error: unknown): void => {
       if (!(error instanceof StoppedError)) this.#context.fail(error);
     };
@@ -62,13 +62,6 @@ export class StoreMaintenance {
   wake(): void {
     this.#hasWork = true;
     this.#pauses.wake();
-  }
-
-  /** Called periodically. Compaction does more when disk space has become short. */
-  tick(): void {
-    const { isShort } = this.#context.diskLimits;
-    if (isShort && !this.#wasShort) this.wake();
-    this.#wasShort = isShort;
   }
 
   /**

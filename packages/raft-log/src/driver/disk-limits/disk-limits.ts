@@ -103,6 +103,12 @@ export class DiskLimits {
   usage: DiskUsage | null = null;
   /** A new object after each check. */
   room: DiskRoom = { capacityBytes: Infinity, spareBytes: 0, followBytes: Infinity };
+  /** The master counts this disk as full, if this node is a slave. */
+  lacksDrainRoom = false;
+  /** This disk can be the reason why SENDs are refused. */
+  isShort = false;
+  /** Called when `isShort` has become true. */
+  onShort: () => void = () => {};
   readonly #throttle: Throttle;
   readonly #listeners: ((state: DiskState) => void)[] = [];
   #timer: Timer | null = null;
@@ -129,17 +135,6 @@ export class DiskLimits {
   /** See `DiskMeasurement.drainBytes`. */
   get drainBytes(): number {
     return drainFactor * this.#ports.disk.reserveBytes + this.#ports.snapshotBytes();
-  }
-
-  /** Whether the master counts this disk as full, if this node is a slave. */
-  get lacksDrainRoom(): boolean {
-    const freeBytes = this.room.followBytes + followerKeptShare * this.#ports.disk.reserveBytes;
-    return freeBytes <= drainReleaseFactor * this.drainBytes;
-  }
-
-  /** Whether this disk can be the reason why SENDs are refused. */
-  get isShort(): boolean {
-    return this.#state.pressure === 'hard' || this.lacksDrainRoom;
   }
 
   /** Updates `room` before the next check. Never rejects. */
@@ -222,6 +217,7 @@ export class DiskLimits {
     const { totalBytes, freeBytes } = await disk.space();
     this.usage = totalBytes === Infinity ? null : { ownBytes: ownBytes(), freeBytes, totalBytes };
     this.room = this.#roomOf(totalBytes, freeBytes);
+    this.lacksDrainRoom = totalBytes !== Infinity && freeBytes + disk.heldBytes <= drainReleaseFactor * this.drainBytes;
     return { totalBytes, freeBytes };
   }
 
@@ -271,6 +267,9 @@ export class DiskLimits {
   /** `logFields`: for the log line about a full disk. */
   #setState(state: DiskState, logFields: Readonly<Record<string, number>> = {}): void {
     const previous = this.#state;
+    const wasShort = this.isShort;
+    this.isShort = state.pressure === 'hard' || this.lacksDrainRoom;
+    if (this.isShort && !wasShort) this.onShort();
     if (state.pressure === previous.pressure) return;
     this.#state = state;
     if (this.#ports.isWitness !== true) this.#logState(state, logFields);

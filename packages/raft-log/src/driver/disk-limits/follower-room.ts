@@ -23,12 +23,13 @@ interface Pause {
  * the dead records.
  */
 export class FollowerRoom {
+  isPaused = false;
   readonly #context: DriverContext;
   readonly #askForSnapshot: (leader: NodeId) => void;
   /** The last measurement, and the size of the entries that it does not include. */
   #room: DiskLimits['room'] | null = null;
   #addedBytes = 0;
-  #pause: Pause | null = null;
+  #pause: Pause = { wantedBytes: 0, lastIndex: 0 };
   #askedAtMs = -Infinity;
 
   constructor(context: DriverContext, askForSnapshot: (leader: NodeId) => void) {
@@ -36,13 +37,9 @@ export class FollowerRoom {
     this.#askForSnapshot = askForSnapshot;
   }
 
-  get isPaused(): boolean {
-    return this.#pause !== null;
-  }
-
   /** Whether the follower may take an append with these entries. If so, they count as written. */
   admit(entries: readonly Entry[]): boolean {
-    if (this.#pause !== null) return false;
+    if (this.isPaused) return false;
     const { diskLimits, storage } = this.#context;
     const { room } = diskLimits;
     if (room.followBytes === Infinity || entries.length === 0) return true;
@@ -65,22 +62,22 @@ export class FollowerRoom {
   /** Called when a write of this size does not fit. */
   pause(wantedBytes: number): void {
     const { log, storage } = this.#context;
-    if (this.#pause === null)
+    if (!this.isPaused)
       log.error('the disk is full: this node stores no further entries, and serves no clients, until the messages fit');
+    this.isPaused = true;
     this.#pause = { wantedBytes, lastIndex: storage.lastIndex };
     this.#context.requestTurn();
   }
 
-  /** Called periodically. */
+  /** Called periodically while the follower is paused. */
   tick(): void {
-    if (this.#pause === null) return;
     const { diskLimits, settings, storage, clock, log } = this.#context;
     const { role, leader } = this.#context.raft!;
     const wantedBytes = storage.lastIndex > this.#pause.lastIndex ? 0 : this.#pause.wantedBytes;
     if (role === 'leader') {
-      this.#pause = null;
+      this.isPaused = false;
     } else if (diskLimits.room.followBytes >= wantedBytes + resumeShare * settings.segmentBytes) {
-      this.#pause = null;
+      this.isPaused = false;
       log.info('the disk has room again: this node follows the master');
     } else if (leader !== null && clock.monotonicMs() - this.#askedAtMs >= askAgainMs) {
       this.#askedAtMs = clock.monotonicMs();

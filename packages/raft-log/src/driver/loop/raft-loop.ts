@@ -101,7 +101,7 @@ export class RaftLoop {
     }
     if (context.isStopped) return;
     this.snapshots.tick();
-    this.room.tick();
+    if (this.room.isPaused) this.room.tick();
     this.#bytesUntilSnapshotCheck = 0;
     context.requestTurn();
   }

@@ -171,7 +171,6 @@ export class Snapshots {
   tick(): void {
     if (this.#hasSent) this.#tickSending();
     this.#download.tick();
-    this.#maintenance.tick();
     this.#fetcher.tick();
     this.#recoverIfDue();
   }
