@@ -13,6 +13,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
     options: { witness: true },
     settings: defaultSettings,
     levels: { max: 2 },
+    diskLimits: {},
     members: { peers: new Map(), stateHolders: [], witnesses: [] },
     storage: {
       identity: null,
