@@ -11,10 +11,13 @@ export interface PortSecurity extends Pick<SecuritySettings, 'hosts' | 'permissi
 }
 
 /**
- * What a monitoring tool sees at a route of the admin API: whether it sees the whole broker, and which virtual hosts. A
- * string is the reason why it sees nothing.
+ * What a monitoring tool sees at a route of the admin API: whether it sees the whole broker, and which virtual hosts.
+ * `isFiltered`: of the whole broker, it gets the totals, but only its own connections and destinations. A string is the
+ * reason why it sees nothing.
  */
-export type MonitorView = { readonly isWhole: boolean; readonly hosts: readonly string[] } | string;
+export type MonitorView =
+  | { readonly isWhole: boolean; readonly isFiltered?: boolean; readonly hosts: readonly string[] }
+  | string;
 
 export interface Monitor {
   readonly route: string;

@@ -99,7 +99,9 @@ export class SettingsPreview implements AccessPreview {
     if (typeof now === 'string') return null;
     if (typeof next === 'string') return next;
     if (now.isWhole && !next.isWhole)
-      return "it gets only the figures that its permissions cover: give it `watch` in the permission with match: '>'";
+      return "it gets only figures of its own virtual hosts: give it `watch` in the permission with match: '>'";
+    if (next.isFiltered === true && now.isWhole && now.isFiltered !== true)
+      return "it gets only its own connections and destinations: give it `watch` in the permission with match: '>'";
     const exists = (host: string): boolean => host === defaultHost || this.#next.virtualHosts.has(host);
     const lost = now.hosts.find((host) => exists(host) && !next.hosts.includes(host));
     return lost === undefined ? null : `it gets no figures of ${describeHost(lost)}`;

@@ -99,8 +99,8 @@ export function needsWatch(route: string): boolean {
 /** What a user gets from a route under these settings. */
 export function viewOfTarget(target: ScopeTarget, security: Security, access: Access): MonitorView {
   const found = findScope(target, security, access);
-  const isWhole = !needsWatch(target.url) || access.denies('see', null) === null;
-  if (found === null) return { isWhole, hosts: [defaultHost, ...security.virtualHosts.keys()] };
+  const isFiltered = needsWatch(target.url) && access.denies('see', null) !== null;
+  if (found === null) return { isWhole: true, isFiltered, hosts: [defaultHost, ...security.virtualHosts.keys()] };
   return 'code' in found ? found.reason : { isWhole: found.scope.seesBroker(), hosts: hostsIn(found.scope) };
 }
 

@@ -8,7 +8,7 @@ t.test('the groups of an issuer count as administrators only if they are not res
   // The member refuses each change with the text `passed`, which shows that the change has passed the check of
   // administrators.
   const settings = {
-    readForChange: async () => ({ revision: 0, document: '{}' }),
+    readForChange: async () => ({ revision: 0, changes: '', document: '{}' }),
     check: async () => ({ items: [{ node: 'a', problems: ['passed'], localKeys: [] }], missing: [] }),
   };
   const change = (admin: string, except: readonly string[]): Promise<unknown> =>

@@ -125,7 +125,8 @@ t.test('the time goes back only as far as a master’s did, and is at most 10 % 
   );
 });
 
-const today = Date.UTC(2027, 0, 5);
+/** A day in 2027, so that a clock which shows it counts as set. */
+const today = 20_823 * day;
 const hour = day / 24;
 
 t.test('after a cold start, the time is the earliest set clock of a majority', async (t) => {

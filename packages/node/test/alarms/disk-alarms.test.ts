@@ -9,7 +9,7 @@ t.test('the alarm about a full disk reports refused SENDs only on the master', a
   t.match(diskAlarms(full, 'slave'), [
     {
       code: 'disk-full',
-      reason: /^the disk is full: if this node becomes the master, SENDs are refused; .* it will stop/,
+      reason: /^the disk is full: if this node becomes the master, SENDs are refused; .* it will pause/,
     },
   ]);
   const filling = { pressure: 'soft', reason: 'the disk is more than 80 % full' } as const;

@@ -182,17 +182,11 @@ export class NodeInstance {
       settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
     const syncTimes = new DurationCounts();
     const createAdminServer = https?.create ?? ((answer) => createServer(httpTimeouts, answer));
+    const gatePorts = { security, clock, random, log };
     await this.#openAdmin(
       { keepAlive, slots: slots.admin, createServer: createAdminServer },
       {
-        gate: new AdminAuthenticator({
-          ...gateOptions(settings),
-          ...this.#witnessOptions(),
-          security,
-          clock,
-          random,
-          log,
-        }),
+        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), ...gatePorts }),
         security,
         policies: destinations,
         exchanges: (host) => (this.reloader.exchangeNames ?? exchangeNames).of(host),
