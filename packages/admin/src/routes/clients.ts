@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { splitComposite } from '@lockstep/core';
 import type { Access } from '@lockstep/core';
 import { topicNamed } from '@lockstep/kernel';
 import type { ConnectionView, SubscriptionView, TopicDropView, TopicView } from '@lockstep/node';
@@ -15,7 +14,8 @@ import {
   timestampSchema,
 } from '../answers.ts';
 import { listQuery, inputOf } from '../inputs.ts';
-import type { TypedServer } from '../typed-server.ts';
+import type { AdminNode, TypedServer } from '../typed-server.ts';
+import { createConnectionFilter, createSubscriptionFilter, watchesHost } from '../visible-clients.ts';
 import { sees, seesAll } from '../visible.ts';
 
 const waiting = {
@@ -139,10 +139,17 @@ function withoutOthersGroups(row: ClientRow, user: string | null): ClientRow {
   return shown;
 }
 
-function withVisibleDestinations(row: ClientRow, access: Access): ClientRow {
-  if (!('user' in row) || row.sendsTo === undefined) return row;
-  const isVisible = (destination: string): boolean => splitComposite(destination).every((one) => sees(access, one));
-  return { ...row, sendsTo: row.sendsTo.filter(({ destination }) => isVisible(destination)) };
+/** Undefined: the user sees all rows. */
+async function createFilter(
+  kind: keyof typeof lists,
+  { services }: AdminNode,
+  access: Access,
+): Promise<((row: ClientRow) => boolean) | undefined> {
+  if (seesAll(access) || (access.host !== undefined && watchesHost(access, access.host))) return undefined;
+  if (kind === 'topics') return (row) => sees(access, (row as TopicView).name);
+  const filter =
+    kind === 'connections' ? createConnectionFilter(access) : await createSubscriptionFilter(services.clients, access);
+  return filter as (row: ClientRow) => boolean;
 }
 
 /** Adds the lists of clients on all nodes. Every node answers them. */
@@ -151,17 +158,14 @@ export function addClientRoutes(server: TypedServer): void {
     const { summary, row } = lists[kind];
     const schema = { summary, description, querystring: listQuery(kind), answers: { 200: listAnswer<object>(row) } };
     server.get(`/api/v1/${kind}`, { schema }, async ({ query: listRequest, access, node }, reply) => {
-      const isVisible =
-        kind === 'connections' || seesAll(access)
-          ? undefined
-          : (one: ClientRow) => 'user' in one || sees(access, 'name' in one ? one.name : one.destination);
+      const isVisible = await createFilter(kind, node, access);
       const found = await (listRequest === null
         ? node.services.clients.all(kind)
         : node.services.clients.list(kind, listRequest, isVisible));
       if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
       const shown = (rows: readonly ClientRow[]): readonly ClientRow[] =>
         kind === 'connections' && access.denies('manage', null) !== null
-          ? rows.map((one) => withoutOthersGroups(withVisibleDestinations(one, access), access.user))
+          ? rows.map((one) => withoutOthersGroups(one, access.user))
           : rows;
       if ('page' in found) return reply.send({ ...found.page, items: shown(found.page.items) });
       return reply.type('application/json').send(streamList(inSlices(shown(found.items), isVisible)));

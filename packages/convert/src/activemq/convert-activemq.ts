@@ -39,7 +39,7 @@ const DIFFERENCES = [
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
   'A message with a higher `priority` overtakes others in every queue. At ActiveMQ, it does so only with `prioritizedMessages`.',
   'A message with `AMQ_SCHEDULED_DELAY` or another schedule always waits for its time. At ActiveMQ, it does so only with `schedulerSupport`.',
-  'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
+  'Users with `admin` for any destination can log in at the admin port, and see the members, links and totals of the broker there.',
 ];
 
 /** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */

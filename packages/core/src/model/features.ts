@@ -144,6 +144,8 @@ export const featureLevels = {
   deadLetterConditions: 11,
   /** The state has the links that operators have paused. */
   pausedLinks: 11,
+  /** An import can mark a message as redelivered without a counted delivery. */
+  importedMarks: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -5,6 +5,7 @@ import type { ProposeRefusal, RaftNode, Standing } from '../node/index.ts';
 import { Cluster } from './cluster/cluster.ts';
 import type { ChannelHandler } from './cluster/cluster.ts';
 import type { LeaderHistory } from './cluster/election-logger.ts';
+import type { VoterClocks } from './cluster/voter-clocks.ts';
 import { DriverContext } from './context.ts';
 import type { History, RemovedEntries } from './history.ts';
 import type { DiskLimits } from './disk-limits/disk-limits.ts';
@@ -127,6 +128,10 @@ export class ReplicatedLog {
     return replicated;
   }
 
+  get voterClocks(): Pick<VoterClocks, 'current' | 'refresh'> {
+    return this.#cluster.voterClocks;
+  }
+
   get leaders(): LeaderHistory {
     return this.#cluster.leaders;
   }
@@ -187,6 +192,11 @@ export class ReplicatedLog {
     return this.#context.leading;
   }
 
+  /** See `ReplicatedLogStatus.isPaused`. */
+  get isPaused(): boolean {
+    return this.#loop?.room.isPaused === true;
+  }
+
   /** Whether this member has no state machine. The cluster decides that, whatever `options.witness` says. */
   get isWitness(): boolean {
     return this.#loop?.snapshots.isWitness === true;
@@ -237,6 +247,7 @@ export class ReplicatedLog {
       removed: this.#cluster.membership.removed,
       members: this.#cluster.membership.statuses,
       ...(site === null ? {} : { site }),
+      ...(this.isPaused ? { isPaused: true } : {}),
       ...(this.#lostEnd === undefined ? {} : { lostEnd: this.#lostEnd }),
     };
   }
