@@ -323,7 +323,7 @@ function settle(
         absolute(['links', i, ...key], file),
       ),
     ),
-    duplicates: { idsMax: values.duplicates.ids, ageMs: values.duplicates.age },
+    duplicates: { idsMax: values.duplicates.ids ?? null, ageMs: values.duplicates.age },
     secretFile: cluster.secretFile === undefined ? null : absolute(['cluster', 'secretFile'], cluster.secretFile),
     secret: cluster.secret ?? null,
     clusterTls: cluster.tls === undefined ? null : tlsPaths(cluster.tls, absolute),

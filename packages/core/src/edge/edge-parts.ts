@@ -8,6 +8,7 @@ import { AdvisoryEvents } from './topics/advisory-events.ts';
 import { BareSubscriptions } from './queues/bare-subscriptions.ts';
 import { DurableUnsubscribes } from './declarations/durable-unsubscribes.ts';
 import type { EdgeContext, EdgeOptions } from './edge-context.ts';
+import { IdPace } from './limits/id-pace.ts';
 import { KeyQuestions } from './keys/key-questions.ts';
 import { LocalCopySubscriptions } from './queues/local-copy-subscriptions.ts';
 import { MultiQueueSubscriptions } from './queues/multi-queue-subscriptions.ts';
@@ -48,6 +49,7 @@ export class EdgeParts implements EdgeContext {
   readonly bare: BareSubscriptions = new BareSubscriptions(this);
   readonly cancellations: DelayCancellations = new DelayCancellations(this, this.sequence);
   readonly keyQuestions: KeyQuestions = new KeyQuestions(this, this.sequence);
+  readonly idPace: IdPace = new IdPace(this);
   readonly topics: TopicFanOut;
   readonly pulls: Pulls;
   readonly topicMessages: TopicMessages;

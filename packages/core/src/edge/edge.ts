@@ -29,6 +29,7 @@ import { EdgeSessions } from './sessions/edge-sessions.ts';
 import { localAttachment } from './queues/local-copy-subscription.ts';
 import { MasterAttachment } from './nodes/master-attachment.ts';
 import type { SubscribedSource } from './sessions/edge-session.ts';
+import type { SlowedHost } from './limits/id-pace.ts';
 import { sendStatusOf } from './limits/queue-capacity.ts';
 import type { KeyResult } from '../model/message-key.ts';
 
@@ -272,14 +273,21 @@ export class Edge {
     this.#parts.readers.checkAll();
   }
 
-  /** See `BrokerOptions.hasQueueLimits`. */
+  /** See `BrokerPort.hasQueueLimits`. */
   get hasQueueLimits(): boolean {
-    return this.#options.hasQueueLimits();
+    return this.#options.hasQueueLimits() || this.#parts.idPace.isSlowing;
+  }
+
+  /** The virtual hosts whose producers have lately waited for the memory of duplicate ids. */
+  listSlowedHosts(): readonly SlowedHost[] {
+    return this.#parts.idPace.listSlowed();
   }
 
   /** Describes limits for senders to that destination, on a node that accepts messages. Null: there are none. */
   sendStatusOf(destination: string): DestinationSendStatus | null {
-    if (this.hasQueueLimits) {
+    const ofIds = this.#parts.idPace.sendStatusOf(destination);
+    if (ofIds !== null) return ofIds;
+    if (this.#options.hasQueueLimits()) {
       for (const part of splitComposite(destination)) {
         const status = sendStatusOf(this.#parts, part, this.#parts.sequence.queueAmounts.get(part));
         if (status !== null) return status;

@@ -16,6 +16,7 @@ import { LinkPortHolder } from './links/link-port-holder.ts';
 import { eventsFor } from './master-events.ts';
 import { MastershipStarts } from './mastership-starts.ts';
 import { AgedIds } from './messages/aged-ids.ts';
+import { IdHashKeeper } from './messages/id-hash-keeper.ts';
 import { RecordCopier } from './messages/record-copier.ts';
 import { Attachments } from './nodes/attachments.ts';
 import { AwaitedNodes } from './nodes/awaited-nodes.ts';
@@ -86,6 +87,8 @@ export interface MasterParts extends NamedParts {
 function listParts(parts: NamedParts): readonly MasterPart[] {
   return [
     new AccountStart(parts),
+    // It precedes `inbox`, so that the replicas keep the hashes from the first SEND on.
+    new IdHashKeeper(parts, parts.timekeeping),
     parts.leaseExpiry,
     // These two precede `inbox`, because the nodes' messages wait for them: an `attach` for the tasks that restore or
     // remove the node's consumers, and a SEND for the copies that must enter a stream first.

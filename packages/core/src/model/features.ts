@@ -137,6 +137,9 @@ export const featureLevels = {
   typedSelectors: 10,
   /** A settlement can have the outcome `rollback`. */
   rollbacks: 10,
+
+  /** The state keeps the hashes of duplicate ids that newer ones have displaced. */
+  hashedIds: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

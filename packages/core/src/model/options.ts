@@ -95,6 +95,8 @@ export interface BrokerOptions {
    */
   readonly duplicateIdsMax: number;
   readonly duplicateAgeMs: number;
+  /** Maximum memory for the hashes of the recent ids beyond `duplicateIdsMax`; 0: those ids are forgotten. */
+  readonly hashedIdBytesMax: number;
   /**
    * Maximum size of live messages in the log: header blocks, bodies and about 64 bytes for each. Sends beyond it are
    * refused, settlements never are.
@@ -184,6 +186,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   records: noRecordPort,
   duplicateIdsMax: 100_000,
   duplicateAgeMs: 600_000,
+  hashedIdBytesMax: 0,
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,

@@ -114,7 +114,7 @@ export interface BrokerPort {
    * id.
    */
   readonly appliedPosition: number;
-  /** False if no queue has a limit, so that `sendStatusOf` need not be called. */
+  /** False if no destination can make its senders wait, so that `sendStatusOf` need not be called. */
   readonly hasQueueLimits: boolean;
   /**
    * The send status of a destination; null, in most cases, if it has capacity. Valid only while the broker accepts

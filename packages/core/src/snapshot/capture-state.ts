@@ -1,3 +1,5 @@
+import type { IdHashing } from '../model/commands/id-hashing.ts';
+import type { CapturedHashedIds } from '../state/messages/hashed-ids.ts';
 import type { Stored } from '../state/declarations/declarations.ts';
 import type { DuplicateLimits } from '../state/messages/duplicate-ids.ts';
 import type { CapturedDuplicateIds } from '../state/messages/id-history.ts';
@@ -20,6 +22,8 @@ export interface CapturedState {
   readonly mastershipStart: MastershipStart;
   readonly duplicateLimits: DuplicateLimits;
   readonly duplicateIds: readonly CapturedDuplicateIds[];
+  readonly idHashing: IdHashing | null;
+  readonly hashedIds: readonly (readonly [host: string, ids: CapturedHashedIds])[];
   /** Ordered by position. */
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
@@ -59,6 +63,8 @@ export function captureState(state: ReplicatedState): CapturedState {
     mastershipStart,
     duplicateLimits,
     duplicateIds,
+    idHashing: state.duplicateIds.displaced.hashing,
+    hashedIds: state.duplicateIds.displaced.capture(),
     declarations,
     links,
     hasForwardQueues: state.links.hasQueues,

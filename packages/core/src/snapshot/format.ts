@@ -50,6 +50,10 @@ export const sectionType = {
   doubtfulKeys: 121,
   /** See `DispatchRange.messages`; after the queues, and absent if it is 0. From feature level 9. */
   dispatchRange: 140,
+  /** The `IdHashing`; absent if there is none. From feature level 11. */
+  idHashing: 190,
+  /** A virtual host, and some of its `HashedIds`, oldest first. From feature level 11. */
+  hashedIds: 191,
 } as const;
 
 /**

@@ -16,6 +16,7 @@ import type { DeadLetter } from '../model/effects.ts';
 import { ProposalSequenceState } from '../state/nodes/proposal-sequence-state.ts';
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { LinkItemReader, readPlace } from './links.ts';
+import { readIdHashing } from '../model/commands/id-hashing.ts';
 import { readAccount } from './accounts.ts';
 import { recordStream } from '../state/streams/stream-changes.ts';
 import { readStreamItem } from './stream-store.ts';
@@ -105,6 +106,10 @@ export class StateSnapshotReader {
       case sectionType.duplicateIds:
         this.#duplicateIds(input);
         break;
+      case sectionType.idHashing:
+        return this.#state.duplicateIds.displaced.setHashing(readIdHashing(input));
+      case sectionType.hashedIds:
+        return this.#state.duplicateIds.displaced.read(input.text(), input);
       case sectionType.declarations:
         this.#declarations(input);
         break;

@@ -6,6 +6,8 @@ import { writeAttributes } from '../model/commands/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { IdWriter } from '../state/messages/id-history.ts';
+import { writeIdHashing } from '../model/commands/id-hashing.ts';
+import { hashedIdsPerSection, writeHashedIds } from '../state/messages/hashed-ids.ts';
 import type { CapturedDuplicateIds } from '../state/messages/id-history.ts';
 import { persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/messages/message-chunk.ts';
 import type { MessageChunk } from '../state/messages/message-chunk.ts';
@@ -76,6 +78,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
         sectionType.recoveriesEnd,
       );
     for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
+    yield* this.#hashedIds();
     yield* this.#runs(sectionType.declarations, this.#capture.declarations, (stored) => {
       this.#section.number(stored.position);
       this.#section.number(stored.usedMs);
@@ -153,6 +156,21 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     }
     if (section.length > 1) this.#endSection();
     if (this.#isFull()) yield this.#takeChunk();
+  }
+
+  *#hashedIds(): Generator<Uint8Array, void, undefined> {
+    const { idHashing, hashedIds } = this.#capture;
+    if (idHashing === null) return;
+    yield* this.#runs(sectionType.idHashing, [idHashing], (hashing) => writeIdHashing(this.#section, hashing));
+    for (const [host, ids] of hashedIds) {
+      for (let from = 0; from < ids.length; from += hashedIdsPerSection) {
+        this.#beginSection(sectionType.hashedIds);
+        this.#section.text(host);
+        writeHashedIds(this.#section, ids, from);
+        this.#endSection();
+        if (this.#isFull()) yield this.#takeChunk();
+      }
+    }
   }
 
   *#copies(copies: readonly PendingCopy[]): Generator<Uint8Array, void, undefined> {

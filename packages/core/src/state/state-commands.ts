@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
+import { readIdHashing } from '../model/commands/id-hashing.ts';
 import type { LiveRecords } from '../model/live-records.ts';
 import { advanceSchedule } from '../schedule/schedule.ts';
 import type { SequenceListener } from '../protocol/sequence-listener.ts';
@@ -214,6 +215,10 @@ export class StateCommands {
         return applyRecordChange(this.#state, position, input);
       case commandType.forgetIds:
         return this.#forgetIds(input);
+      case commandType.idHashing:
+        return this.#state.duplicateIds.displaced.setHashing(readIdHashing(input));
+      case commandType.forgetHashedIds:
+        return this.#state.duplicateIds.displaced.forgetOld(input.number(), input.number());
       case commandType.lost:
         for (const lost of this.abandonParts(position)) this.#state.messages.release(lost);
         return;

@@ -9,9 +9,23 @@ const windowMsMin = 30_000;
 /** The advised limit leaves room for a rate that is higher by this factor. */
 const rateMargin = 1.25;
 
-/** Warns of each virtual host that forgets duplicate ids before a client can repeat its SENDs after a fail-over. */
-export function duplicateAlarms({ isMaster, status, replica }: Broker): readonly AlarmCondition[] {
-  if (!isMaster) return [];
+/** Warns of each virtual host whose duplicate ids come faster than the broker can remember them. */
+export function duplicateAlarms(broker: Broker): readonly AlarmCondition[] {
+  return broker.isMaster ? [...findShortWindows(broker), ...findSlowedHosts(broker)] : [];
+}
+
+function findSlowedHosts({ edge }: Broker): readonly AlarmCondition[] {
+  return edge.listSlowedHosts().map(({ host, idsPerSecond }) => ({
+    code: 'duplicate-window',
+    severity: 'warning',
+    about: host === defaultHost ? null : host,
+    reason: `producers are slowed to ${idsPerSecond} SENDs with a duplicate id a second, because the ids of a minute must fit into a fifth of the master's memory`,
+    remedy: 'give the nodes more memory (limits.processBytes), or set duplicates.ids to accept a shorter window',
+  }));
+}
+
+/** Finds the hosts that forget duplicate ids before a client can repeat its SENDs after a fail-over. */
+function findShortWindows({ status, replica }: Broker): readonly AlarmCondition[] {
   const { duplicateIds } = replica.state;
   return status.fullIdHistories
     .filter(({ windowMs }) => windowMs < windowMsMin)

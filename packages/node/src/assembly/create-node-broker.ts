@@ -63,6 +63,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     wallMs: () => clock.wallMs(),
     duplicateIdsMax: duplicates?.idsMax ?? defaultBrokerOptions.duplicateIdsMax,
     duplicateAgeMs: duplicates?.ageMs ?? defaultBrokerOptions.duplicateAgeMs,
+    hashedIdBytesMax: (duplicates?.idsMax ?? null) === null ? limits.hashedIdBytesMax : 0,
     monotonicMs: () => clock.monotonicMs(),
     featureLevel: () => openedLog()?.level ?? 1,
     checksInvariants: options.checksInvariants ?? false,

@@ -247,8 +247,8 @@ export interface LimitOptions extends StompLimits {
 
 /** How many message ids are remembered to detect duplicates, and for how long. */
 export interface DuplicateOptions {
-  /** 0 disables duplicate detection. */
-  readonly idsMax: number;
+  /** 0 disables duplicate detection. Null: the default number, and the hashes of all further ids of the last minute. */
+  readonly idsMax: number | null;
   readonly ageMs: number;
 }
 

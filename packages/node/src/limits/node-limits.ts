@@ -75,6 +75,13 @@ const heapShares = { demand: 0.1, caches: 0.01 } as const;
  */
 const deliveriesShare = 0.45;
 
+/**
+ * The share of the process's budget for the hashes of duplicate ids. With a budget of 1 GiB, it holds a minute of
+ * 100,000 ids a second. The maximum applies to a budget that is unknown or very large.
+ */
+const hashedIdsShare = 1 / 5;
+const hashedIdBytesMax = 4096 * mebibyte;
+
 /** The part of the program's own heap that is for caches. `LimitOptions.heapBytes` excludes it. */
 const programCacheBytes = 12 * mebibyte;
 
@@ -95,6 +102,8 @@ export interface NodeLimits {
   readonly memory: MemoryAmount;
   readonly output: OutputPoolOptions;
   readonly windowBytes: number;
+  /** See `BrokerOptions.hashedIdBytesMax`. */
+  readonly hashedIdBytesMax: number;
   /** See `MasterLinksOptions.demandBytesMax`. */
   readonly demandBytesMax: number;
   /** See `limitCaches`. */
@@ -144,6 +153,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
     memory,
     output: outputPoolOptions(processBytes / 8),
     windowBytes,
+    hashedIdBytesMax: Math.min(hashedIdBytesMax, hashedIdsShare * processBytes),
     demandBytesMax: heapShareBytes(heapShares.demand, heapBytesMax),
     cacheBytesMax:
       programCacheBytes + (heapBytesMax === Infinity ? 0 : heapShareBytes(heapShares.caches, heapBytesMax)),

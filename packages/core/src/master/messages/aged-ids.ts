@@ -57,7 +57,7 @@ export class AgedIds {
     if (length <= limits.idsMax || state.applied < this.#through) return;
     if (!hasFeature(options, 'agedIds') || !this.#isTimeSettled()) return;
     // The number of ids that fit into their share of the index, at the present mean size of an id.
-    const affordable = (indexShare * options.indexBytesMax * length) / state.costs.duplicateIdBytes;
+    const affordable = (indexShare * options.indexBytesMax) / ids.bytesPerId;
     const atMs = now();
     const excess = findExcess(ids.countAged(atMs), Math.max(limits.idsMax, affordable));
     if (excess.size === 0) return;

@@ -59,6 +59,10 @@ export const commandType = {
   rangeStarts: 140,
   /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. Needs feature level 9. */
   forgetIds: 160,
+  /** The `IdHashing`; without fields, displaced duplicate ids are not kept. Needs feature level 11. */
+  idHashing: 190,
+  /** A time and an age: see `HashedIds.forgetOld`. Needs feature level 11. */
+  forgetHashedIds: 191,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

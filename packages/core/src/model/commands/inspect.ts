@@ -50,6 +50,8 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.settingsRemovingHosts]: 'care',
   [commandType.hostRemoved]: 'care',
   [commandType.forgetIds]: 'care',
+  [commandType.idHashing]: 'care',
+  [commandType.forgetHashedIds]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

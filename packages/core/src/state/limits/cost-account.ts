@@ -91,7 +91,7 @@ export class CostAccount {
   readonly forwards: Cost = new Cost();
   readonly streams: Cost = new Cost();
   readonly declarations: Cost = new Cost();
-  /** No client is refused for duplicate ids, because new ones displace old ones. */
+  /** No client is refused for duplicate ids, because new ones displace old ones. See `IdPace` for their hashes. */
   duplicateIdBytes = 0;
   /** The queues with messages that a pattern can match. */
   matchableQueues = 0;

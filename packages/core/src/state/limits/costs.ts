@@ -129,6 +129,9 @@ export function declarationBytesOf(declaration: Declaration): number {
   );
 }
 
+/** A duplicate id in `HashedIds`: 24 bytes, and its part of the hash tables. */
+export const hashedIdBytes = 32;
+
 /** Approximate memory in bytes for a remembered duplicate id of that many bytes. */
 export function duplicateIdBytesOf(length: number): number {
   return 72 + length;

@@ -4,6 +4,7 @@ import type { ByteRange } from '../../model/commands/attributes.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import type { CostAccount } from '../limits/cost-account.ts';
 import { duplicateIdBytesOf } from '../limits/costs.ts';
+import { DisplacedIds } from './displaced-ids.ts';
 import { eachId, hashOfId, hashOfName, IdHistory } from './id-history.ts';
 import type { CapturedDuplicateIds, IdKey } from './id-history.ts';
 
@@ -29,13 +30,13 @@ export interface StoredDuplicateId {
 
 /** Limits for the detection of duplicates. They are stored in the log, so that all replicas use the same ones. */
 export interface DuplicateLimits {
-  /** Maximum number of remembered ids over all destinations; 0: none are remembered. */
+  /** Maximum number of whole ids over all destinations of a virtual host; 0: none are remembered. */
   readonly idsMax: number;
   /** An older id counts as unused. */
   readonly ageMs: number;
 }
 
-/** The ids of a virtual host that has reached `idsMax`, so that each new id pushes an older one out. */
+/** The ids of a virtual host that has reached `idsMax`, so that each new id displaces an older one. */
 export interface FullIdHistory {
   readonly host: string;
   /** How far back its duplicates are detected. */
@@ -63,6 +64,7 @@ const idReader = new ByteReader();
  * that none displaces the ids of another.
  */
 export class DuplicateIds {
+  readonly displaced: DisplacedIds;
   #limits: DuplicateLimits = { idsMax: 0, ageMs: 0 };
   readonly #byHost = new Map<string, IdHistory>();
   readonly #costs: CostAccount;
@@ -73,10 +75,11 @@ export class DuplicateIds {
   #host = hostOf('');
   #destinationHash = hashOfName('');
 
-  /** `onSecondHost`: called when `hasSeveralHosts` becomes true. */
-  constructor(costs: CostAccount, onSecondHost: () => void = () => {}) {
+  /** `onRareChange`: called when `hasSeveralHosts` becomes true, and when `displaced` gets its first id. */
+  constructor(costs: CostAccount, onRareChange: () => void = () => {}) {
+    this.displaced = new DisplacedIds(costs, onRareChange);
     this.#costs = costs;
-    this.#onSecondHost = onSecondHost;
+    this.#onSecondHost = onRareChange;
   }
 
   get limits(): DuplicateLimits {
@@ -87,7 +90,7 @@ export class DuplicateIds {
     return this.#byHost.size > 1;
   }
 
-  /** The number of ids in all virtual hosts. */
+  /** The number of whole ids in all virtual hosts. */
   get length(): number {
     let length = 0;
     for (const ids of this.#byHost.values()) length += ids.length;
@@ -112,16 +115,16 @@ export class DuplicateIds {
     const full: FullIdHistory[] = [];
     for (const [host, ids] of this.#byHost) {
       if (idsMax === 0 || ids.length < idsMax) continue;
-      const windowMs = Math.max(0, nowMs - ids.oldestTimestampMs);
+      const windowMs = Math.max(this.displaced.keptMsFor(ageMs), nowMs - ids.oldestTimestampMs);
       const spanMs = Math.max(rateSpanMsMin, ids.timestampAt(ids.length - 1) - ids.oldestTimestampMs);
       if (windowMs < ageMs) full.push({ host, windowMs, idsPerSecond: (ids.length * 1000) / spanMs });
     }
     return full;
   }
 
-  /** The average memory of an id; NaN: there is none. */
+  /** The average memory of a whole id; NaN: there is none. */
   get bytesPerId(): number {
-    return this.#costs.duplicateIdBytes / this.length;
+    return (this.#costs.duplicateIdBytes - this.displaced.bytes) / this.length;
   }
 
   /** Remembers the id of a new message; false: the message is a duplicate. */
@@ -136,10 +139,13 @@ export class DuplicateIds {
     if (idsMax === 0) return true;
     this.#setKey(destination, bytes, id);
     const ids = this.#openHistory();
-    const isNew = !this.#isRecent(ids.timestampOf(this.#key), timestampMs);
+    const isNew = !this.#isRecent(this.#lastUseOfKey(ids, timestampMs), timestampMs);
     if (isNew) this.#add(ids, timestampMs);
     this.#key.bytes = noBytes;
-    if (isNew) this.#keepAtMost(ids, idsMax);
+    while (isNew && ids.length > idsMax) {
+      this.displaced.keepOldest(this.#host, ids, timestampMs, this.#limits.ageMs);
+      this.#keepAtMost(ids, ids.length - 1);
+    }
     return isNew;
   }
 
@@ -156,7 +162,7 @@ export class DuplicateIds {
     return this.#isRecent(usedMs, known.timestampMs) && usedMs !== known.timestampMs ? usedMs : null;
   }
 
-  /** Lists the ids in no particular order, each with its latest use. */
+  /** Lists the whole ids in no particular order, each with its latest use. */
   all(): Iterable<StoredDuplicateId> {
     const latest = new Map<string, StoredDuplicateId>();
     for (const ofHost of this.capture()) {
@@ -173,6 +179,7 @@ export class DuplicateIds {
     const ids = this.#byHost.get(host);
     if (ids !== undefined) this.#keepAtMost(ids, 0);
     this.#byHost.delete(host);
+    this.displaced.forgetHost(host);
   }
 
   /**
@@ -227,13 +234,18 @@ export class DuplicateIds {
   }
 
   /** NaN: the id is unknown. */
-  #lastUseOf({ destination, id }: StoredDuplicateId): number {
+  #lastUseOf({ destination, id, timestampMs }: StoredDuplicateId): number {
     idWriter.clear();
     idWriter.text(id);
     idReader.start(idWriter.view(0, idWriter.length));
     const length = idReader.number();
     this.#setKey(destination, idReader.bytes, { from: idReader.at, length });
-    return this.#byHost.get(this.#host)?.timestampOf(this.#key) ?? NaN;
+    return this.#lastUseOfKey(this.#byHost.get(this.#host), timestampMs);
+  }
+
+  #lastUseOfKey(ids: IdHistory | undefined, timestampMs: number): number {
+    const usedMs = ids === undefined ? NaN : ids.timestampOf(this.#key);
+    return Number.isNaN(usedMs) ? this.displaced.timestampOf(this.#host, this.#key, timestampMs) : usedMs;
   }
 
   #setKey(destination: string, bytes: Uint8Array, { from, length }: ByteRange): void {

@@ -1,6 +1,7 @@
 import { encodeText } from '@lockstep/kernel';
 
 import type { ByteWriter } from '../../model/commands/byte-writer.ts';
+import type { IdHasher } from './id-hasher.ts';
 
 /** The ids in each chunk but the last. */
 const chunkLength = 256;
@@ -136,6 +137,14 @@ export class IdHistory {
     const bucket = key.hash & (this.#buckets.length - 1);
     chunks[chunks.length - 1]!.push(key, this.#buckets[bucket]!, timestampMs);
     this.#buckets[bucket] = this.#next++;
+  }
+
+  /** Returns the hash of the oldest id: see `IdHasher.hash`. */
+  hashOldest(hasher: IdHasher): Int32Array {
+    const chunk = this.#chunks[0]!;
+    const index = (this.#oldest - this.#base) | 0;
+    const start = chunk.startOf(index);
+    return hasher.hash(chunk.destinations[index]!, chunk.bytes, start, chunk.startOf(index + 1) - start);
   }
 
   /** Returns the length of the id that it has forgotten, in bytes. */
