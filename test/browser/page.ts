@@ -197,6 +197,29 @@ async function sendAndReceive(library: Library, destination: string): Promise<st
   return (await next()).body;
 }
 
+let burst: Promise<number> | null = null;
+
+/** Subscribes to a topic whose messages have the header `n`, and takes a millisecond for each. */
+export async function subscribeSlowly(url: string, destination: string, count: number): Promise<void> {
+  const library = open('stompjs', [url]);
+  await library.connected();
+  let received = 0;
+  let finish: (received: number) => void = () => {};
+  burst = Promise.race([new Promise<number>((resolve) => (finish = resolve)), library.lost]);
+  const take = (message: IMessage): void => {
+    // oxlint-disable-next-line no-restricted-globals -- imitates work
+    for (const endMs = performance.now() + 1; performance.now() < endMs;);
+    message.ack();
+    if (Number(message.headers['n']) !== received || ++received === count) finish(received);
+  };
+  await receipted(library.client, (headers) => library.subscribe(destination, { ...headers, ack: 'client' }, take));
+}
+
+/** Resolves with the number of messages that `subscribeSlowly` has got in order. */
+export async function awaitBurst(): Promise<number> {
+  return burst!;
+}
+
 /** Logs in. Resolves with `connected`, or with the message of the ERROR. */
 export async function login(url: string, name: string, passcode: string): Promise<string> {
   return new Promise((resolve) => {

@@ -11,6 +11,7 @@ import type { JmsConnectOptions, JmsSession } from './jms-client.ts';
 const config = `
 destinations:
   - { match: /queue/fragile.>, maxDeliveries: 2 }
+  - { match: /topic/fast, slowSubscriber: disconnect }
   - { match: /queue/small, maxMessages: 1, whenFull: reject }
 `;
 
@@ -64,6 +65,15 @@ t.test('50 subscribers with DUPS_OK on one connection get large messages', async
   for (const consumer of consumers) for (let i = 0; i < 4; i++) await nextMessage(consumer);
   t.strictSame(session.client.heard, []);
   await session.client.close();
+});
+
+t.test('a slow subscriber gets a burst that exceeds its memory', async (t) => {
+  const subscriber = await openSession('auto', { options: { 'prefetchPolicy.topicPrefetch': 2 } });
+  const consumer = await subscriber.consumer('topic://burst');
+  await sendMany(await openSession(), 'topic://burst', 24, 1_000_000);
+  for (let i = 0; i < 24; i++) await nextMessage(consumer);
+  t.strictSame(subscriber.client.heard, []);
+  await subscriber.client.close();
 });
 
 t.test('a slow subscriber hears that it has missed messages, and is subscribed again', async (t) => {

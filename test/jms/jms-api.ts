@@ -18,6 +18,7 @@ export interface JavaMessage {
   setJMSReplyTo(destination: JavaDestination): Promise<void>;
   setJMSCorrelationID(id: string): Promise<void>;
   setJMSType(type: string): Promise<void>;
+  getStringProperty(name: string): Promise<string | null>;
   setObjectProperty(name: string, value: JavaValue): Promise<void>;
   /** Each of the remaining methods belongs to one kind of message. */
   getText(): Promise<string>;

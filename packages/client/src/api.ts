@@ -269,7 +269,10 @@ export interface ReceivedMessage<Data = unknown> {
    * the reader then gets `gap`, which it would not get with `offset + 1`. Null if the message is not from a stream.
    */
   readonly resumeFrom: StreamPlace | null;
-  /** Whether the reader of a stream may have missed messages before this one. */
+  /**
+   * Whether the reader of a stream, or the subscriber of a topic, may have missed messages before this one. A subscriber
+   * that is not durable also gets it after each new connection.
+   */
   readonly gap: boolean;
   /** The body as UTF-8. Use it for a body or a reply that was a string. */
   text(): string;

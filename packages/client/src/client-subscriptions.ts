@@ -3,6 +3,7 @@ import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
+import { isDurable } from './topic-gaps.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { StreamPlace, SubscribeOptions } from './api.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
@@ -95,6 +96,7 @@ export class ClientSubscriptions {
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
     );
+    stream.isDurable = isDurable(headers);
     const onReceipt = (receipt: ReceivedFrame): void =>
       stream.handleReceipt(readOffset(receipt), receipt.header(ORIGIN) ?? null, receipt.header('gap') === 'true');
     const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt } as const;

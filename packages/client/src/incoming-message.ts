@@ -1,6 +1,7 @@
 import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { checkDelay, errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
+import { isTopicAddress } from './topic-gaps.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -67,6 +68,8 @@ export class IncomingMessage implements Job {
   hasLostTurn = false;
   /** The broker has delivered the message to the same worker again, as after an acknowledgement timeout. */
   isSuperseded = false;
+  /** It is the first message of a topic since its subscription has lost a connection. */
+  followsLoss = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
@@ -133,7 +136,7 @@ export class IncomingMessage implements Job {
     return this.#frame.header('lockstep-message-key') ?? null;
   }
 
-  /** Outside of a stream, the headers for the offset and for `gap` can only come from the sender, and are ignored. */
+  /** Outside of a stream, the header for the offset can only come from the sender, and is ignored. */
   get offset(): number | null {
     return this.source.isReader ? readOffset(this.#frame) : null;
   }
@@ -143,8 +146,11 @@ export class IncomingMessage implements Job {
     return offset === null ? null : { offset: offset + 1, origin: this.#sender?.origin ?? null };
   }
 
+  /** Only a stream, and a topic of Lockstep, have the header `gap`. Otherwise it comes from the sender. */
   get gap(): boolean {
-    return this.source.isReader && this.#frame.header('gap') === 'true';
+    if (this.followsLoss) return true;
+    if (this.#frame.header('gap') !== 'true') return false;
+    return this.source.isReader || (this.#settler.broker.isLockstep && isTopicAddress(this.destination));
   }
 
   /** The program has acknowledged or rejected it, and the broker has not refused that. */

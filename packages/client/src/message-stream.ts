@@ -1,5 +1,6 @@
 import { Backlog } from './backlog.ts';
 import { RELEASE } from './incoming-message.ts';
+import { isTopicAddress } from './topic-gaps.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
 import type { HeaderList } from './connection/client-connection.ts';
@@ -35,6 +36,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly id: string;
   readonly destination: string;
   isReader = false;
+  /** The broker keeps the messages of topics for it between two connections. */
+  isDurable = false;
   /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
   nextOffset: number | null = null;
   /** The broker to which `nextOffset` belongs; null: no RECEIPT has named an origin. */
@@ -47,6 +50,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** Returns the headers that change when the subscription is renewed over another connection. */
   renewedHeaders: (() => HeaderList) | null = null;
   #hasNewOffset = false;
+  /** A connection was lost, and no message of a topic has arrived since. */
+  #owesGap = false;
   readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
@@ -113,6 +118,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   push(message: IncomingMessage): void {
     if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(message);
     if (this.#end !== undefined) return this.#release(message);
+    if (this.#owesGap && isTopicAddress(message.destination)) [message.followsLoss, this.#owesGap] = [true, false];
     if (this.#ack === 'auto') this.#pass(message);
     const isCopy = this.hasWorker && message.redelivered;
     const behindJob = isCopy ? this.#supersede(message) : undefined;
@@ -128,6 +134,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
   handleLoss(): void {
     if (this.#ack !== 'auto') this.#discardUnread();
+    this.#owesGap = !this.isReader && !this.isDurable;
     if (this.#hasNewOffset) this.origin = this.sender.origin;
     [this.sender, this.#hasNewOffset] = [{ origin: this.origin }, false];
     this.#takenCount = 0;

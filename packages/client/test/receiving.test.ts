@@ -2,7 +2,7 @@ import t from 'tap';
 
 import type { ClientSubscription, ReceivedMessage, StreamPlace } from '../src/api.ts';
 import type { FailoverClient } from '../src/failover-client.ts';
-import { ClientBench, codeOf, FAILOVER } from './support.ts';
+import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 import type { ScriptedBroker } from './support.ts';
 
 async function next(bench: ClientBench, messages: ClientSubscription): Promise<ReceivedMessage> {
@@ -231,3 +231,31 @@ t.test('a reader resumes with the origin of its offset, and takes a new one only
   const headers = ['x-stream-offset', 'x-stream-origin'].map((name) => broker.frames.at(-1)!.header(name));
   t.same(headers, ['offset=6', 'new'], 'a later reader names the broker that has sent the message');
 });
+
+t.test(
+  'the first message of a topic after a lost connection has a gap, unless its subscription is durable',
+  async (t) => {
+    for (const [destination, headers, expected] of [
+      ['/topic/a', {}, [false, true, false, true]],
+      ['/exchange/chat/a', {}, [false, true, false, true]],
+      ['/topic/a', { 'activemq.subscriptionName': 'kept' }, [false, false, false, true]],
+      ['/queue/a', {}, [false, false, false, false]],
+    ] as const) {
+      const { bench, one, messages } = await subscribed(destination, { headers });
+      const gaps: boolean[] = [];
+      const take = async (more = {}): Promise<void> => {
+        one.session.deliver(idAt(one), `${gaps.length}`, '', { destination, ...more });
+        gaps.push((await next(bench, messages)).gap);
+      };
+      await take();
+      one.connectedHeaders = LOCKSTEP;
+      one.forget();
+      one.session.refuse({ message: 'it does not keep up', code: 'subscription-lost' });
+      await bench.until(() => one.said.includes(`SUBSCRIBE ${destination}`));
+      await take();
+      await take();
+      await take({ gap: 'true' });
+      t.same(gaps, expected, `${destination} ${JSON.stringify(headers)}`);
+    }
+  },
+);

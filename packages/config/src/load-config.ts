@@ -338,6 +338,7 @@ function settle(
       ...otherLimits,
       sendWaitMs: sendWait,
       transactionAgeMs: transactionAge,
+      ...settleTopicBacklogs(limits),
       ...settleMemory(limits, processBytes, heapBytes),
     },
     log: { ...log, auditFile: log.auditFile === undefined ? null : absolute(['log', 'auditFile'], log.auditFile) },
@@ -386,6 +387,17 @@ function settleSecurity(
     }),
   };
   return { security, loginFiles };
+}
+
+/** A team that has limited the backlogs of subscribers gets a spool only if it asks for one. */
+function settleTopicBacklogs({
+  topicBacklogBytes,
+  topicSpoolBytes,
+}: LimitValues): Required<Pick<LimitOptions, 'topicBacklogBytes' | 'topicSpoolBytes'>> {
+  return {
+    topicBacklogBytes: topicBacklogBytes ?? 16 * mebibyte,
+    topicSpoolBytes: topicSpoolBytes ?? (topicBacklogBytes === undefined ? 1024 * mebibyte : 0),
+  };
 }
 
 /**

@@ -140,8 +140,12 @@ const limits = sectionKey(
     ).prefault('30m'),
     topicBacklogBytes: bytesKey(
       '1KiB',
-      'Maximum backlog of a topic subscription. Beyond it, the policy `slowSubscriber` applies: see docs/clients/topics.md#slow-subscribers.',
-    ).prefault('16MiB'),
+      'Maximum memory for the backlog of a topic subscription. Beyond it, `topicSpoolBytes` or the policy `slowSubscriber` applies: see docs/clients/topics.md#slow-subscribers. Default: 16MiB.',
+    ).optional(),
+    topicSpoolBytes: bytesKey(
+      '0',
+      'Maximum disk space for the backlogs of all topic subscriptions of the node beyond `topicBacklogBytes`. Default: 1GiB, or 0 if `topicBacklogBytes` is set.',
+    ).optional(),
   },
 );
 

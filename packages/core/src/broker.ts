@@ -40,6 +40,7 @@ const typesForSubscribers: ReadonlySet<number> = new Set([
   commandType.takeOverWithHistory,
   commandType.publishedToAll,
   commandType.relayed,
+  commandType.linkGap,
 ]);
 
 export interface BrokerRestore {

@@ -253,6 +253,7 @@ export type {
   RestrictedLimits,
 } from './access/access.ts';
 export { HostAccess, NarrowedAccess } from './access/host-access.ts';
+export type { SpoolPort } from './model/spool-port.ts';
 export { isOpenToRestricted } from './access/open-actions.ts';
 export { findDenied, isHiddenTopic, mayRead, planUnqualified, withExistingQueues } from './access/plan.ts';
 export type { Plan, SendPlan } from './access/plan.ts';

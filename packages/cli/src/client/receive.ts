@@ -62,8 +62,9 @@ class Reception {
     if (this.#receivedCount >= this.#countMax) return;
     this.#receivedCount += 1;
     this.#pending += 1;
-    if (isOfStream(message) && message.headers.get('gap') === 'true')
-      process.stderr.write(`gap: messages may be missing before offset ${message.id}\n`);
+    const place = isOfStream(message) ? 'offset' : 'message';
+    if (place === 'offset' ? message.headers.get('gap') === 'true' : message.gap)
+      process.stderr.write(`gap: messages may be missing before ${place} ${message.id}\n`);
     const line = this.#printsOffsets ? Buffer.concat([Buffer.from(`${message.id}\t`), message.body]) : message.body;
     this.#output
       .withLock(() => printLine(line))

@@ -21,8 +21,8 @@ import { SettlementBatch } from './queues/settlement-batch.ts';
 import { MergeRoom } from './streams/stream-merge.ts';
 import { StreamReaders } from './streams/stream-readers.ts';
 import { TopicFanOut } from './topics/topic-fan-out.ts';
+import type { CloseSlow } from './topics/topic-fan-out.ts';
 import { TopicMessages } from './topics/topic-messages.ts';
-import type { TopicSubscription } from './topics/topic-subscription.ts';
 import { DelayCancellations } from './schedules/delay-cancellations.ts';
 
 /** Maximum messages that this node's clients receive in a turn. */
@@ -57,13 +57,7 @@ export class EdgeParts implements EdgeContext {
   readonly unbindings: DurableUnsubscribes = new DurableUnsubscribes(this.outbox);
   readonly advisories: AdvisoryEvents = new AdvisoryEvents(this.outbox);
 
-  /** `closeSlow`: ends the session of a topic subscription that does not keep up. */
-  constructor(
-    state: ReplicatedState,
-    names: DestinationNames,
-    options: EdgeOptions,
-    closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void,
-  ) {
+  constructor(state: ReplicatedState, names: DestinationNames, options: EdgeOptions, closeSlow: CloseSlow) {
     this.options = options;
     this.names = names;
     this.state = state;

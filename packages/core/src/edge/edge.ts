@@ -51,7 +51,7 @@ export class Edge {
 
   constructor(state: ReplicatedState, names: DestinationNames, options: EdgeOptions) {
     this.#options = options;
-    this.#parts = new EdgeParts(state, names, options, (slow, effects) => this.#sessions.closeSlow(slow, effects));
+    this.#parts = new EdgeParts(state, names, options, (...args) => this.#sessions.closeSlow(...args));
     this.#sessions = new EdgeSessions(this.#parts);
     this.#attachment = new MasterAttachment(this.#parts, this.#sessions);
     const { turns, multiQueue, localCopies, topics, settlements, consumers, cancellations, sequence } = this.#parts;
@@ -332,7 +332,8 @@ export class Edge {
 
   /** See `Broker.nextTimerMs`. */
   get nextTimerMs(): number {
-    return Math.min(this.#parts.readers.pace.nextInMs, this.#parts.pulls.nextInMs);
+    const { readers, pulls, topics } = this.#parts;
+    return Math.min(readers.pace.nextInMs, pulls.nextInMs, topics.nextInMs);
   }
 
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */

@@ -357,6 +357,11 @@ export interface IncomingPort {
   receiveMessage(transfer: ReceivedTransfer): boolean;
   /** Returns the shared lanes that these refusals have closed, for the answer to the sender. */
   sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
+  /**
+   * The present subscribers of topics in that virtual host may have missed messages of another broker. Each gets
+   * `gap:true` with its first message that was sent at `fromMs` or later. False: the log accepts nothing now.
+   */
+  reportGap(host: string, fromMs: number): boolean;
   /** Delivers a non-stored message to a topic's subscribers. */
   deliverUnstored(message: ForwardedMessage): void;
   /**

@@ -9,7 +9,7 @@ const omittedKeys = ['glob', 'deadLetter', 'subscribeByName'] as const;
 type OmittedKey = (typeof omittedKeys)[number];
 
 /** The keys that a policy has in another form than the configuration. */
-type TranslatedKey = 'alarmAfter' | 'deadLetterQueue' | 'whenFull';
+type TranslatedKey = 'alarmAfter' | 'deadLetterQueue' | 'slowSubscriber' | 'whenFull';
 
 /**
  * The policy of a destination. Decisions for all replicas use the master's policy, and the log stores their outcome.
@@ -23,6 +23,8 @@ export interface DestinationPolicy extends Omit<PolicyValues, OmittedKey | Trans
   readonly alarmAfter: number | null;
   /** Destination of dead letters, `/queue/…`; null: they are dropped. */
   readonly deadLetterQueue: string | null;
+  /** If the key is not set, it is `disconnect`, and applies to a subscriber for which the spool has no room. */
+  readonly slowSubscriber: NonNullable<PolicyValues['slowSubscriber']>;
   /** The configured `reject-publish` is `reject` with `rejectsTopics`. */
   readonly whenFull: Exclude<PolicyValues['whenFull'], 'reject-publish'>;
   /**
@@ -56,6 +58,7 @@ export function createPolicy(configured: ConfiguredValues): DestinationPolicy {
   return {
     ...values,
     alarmAfter: values.alarmAfter ?? null,
+    slowSubscriber: values.slowSubscriber ?? 'disconnect',
     whenFull: rejectsTopics ? 'reject' : whenFull,
     rejectsTopics,
     subscribedTopics: null,

@@ -87,7 +87,7 @@ export type Effect =
       readonly isLast?: boolean | undefined;
       /** Only for a worker: the acknowledgement timeout that applies to this delivery; 0: none. */
       readonly ackTimeoutMs?: number | undefined;
-      /** Present for a reader of a stream. True: messages that it has not read were removed. */
+      /** True: the subscription may have missed messages before this one. Always present for a reader of a stream. */
       readonly isGap?: boolean;
       /** Present for a reader of a stream, which gets it as the message's id. */
       readonly offset?: number;

@@ -140,6 +140,8 @@ export const featureLevels = {
 
   /** The state keeps the hashes of duplicate ids that newer ones have displaced. */
   hashedIds: 11,
+  /** The log tells the subscribers of topics that they may have missed messages of a linked broker. */
+  linkGaps: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -10,6 +10,8 @@ import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';
 import type { LeaveReason } from './queue-account.ts';
 import type { RetentionRule } from './retention-rules.ts';
+import { noSpool } from './spool-port.ts';
+import type { SpoolPort } from './spool-port.ts';
 import type { TopicDropListener } from './topic-drops.ts';
 
 export interface DiskRoom {
@@ -134,8 +136,9 @@ export interface BrokerOptions {
   readonly isWitnessFull: () => boolean;
   /** The members that may serve clients: all except witnesses. */
   readonly servingNodes: () => readonly string[];
-  /** Maximum backlog of a topic subscription beyond its window, before its session is closed as a slow consumer. */
+  /** Maximum memory for the backlog of a topic subscription. Beyond it, `spool` or the policy `slowSubscriber` applies. */
   readonly topicBacklogBytesMax: number;
+  readonly spool: SpoolPort;
   /** A subscriber misses a message of a topic. */
   readonly onTopicDrop: TopicDropListener;
   /** Maximum size of a message's header block and body. */
@@ -199,6 +202,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   isWitnessFull: () => false,
   servingNodes: () => [],
   topicBacklogBytesMax: 16 * 1024 * 1024,
+  spool: noSpool,
   onTopicDrop: () => {},
   messageBytesMax: 16 * 1024 * 1024,
   commandBytesMax: 32 * 1024 * 1024,

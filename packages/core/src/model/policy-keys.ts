@@ -290,10 +290,11 @@ const table = {
   slowSubscriber: {
     type: 'choice',
     choices: ['disconnect', 'drop-oldest', 'drop-newest'],
-    default: 'disconnect',
+    default: undefined,
     scope: 'topics',
     feature: null,
-    description: 'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`.',
+    description:
+      'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`. Without this key, further messages wait on the disk, up to `limits.topicSpoolBytes`.',
   },
   sharedSubscriptions: {
     type: 'flag',

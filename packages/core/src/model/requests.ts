@@ -141,6 +141,8 @@ export type Request =
       readonly acknowledges?: boolean;
       /** The client has asked for `lockstep-worker`: see `ConsumerRequest.client`. */
       readonly isWorker?: boolean;
+      /** The user is restricted, so no topic messages wait for it in the spool. */
+      readonly isRestricted?: boolean;
       /**
        * The subscription gets a message only for a `pull`, and has no prefetch window. This is its first pull. Not for
        * browsers, readers and retroactive subscribers. It needs the feature `pulls`.

@@ -24,5 +24,5 @@ export type TopicDropCause =
  */
 export type LinkDropCause = 'link-full' | 'link-down' | 'link-refused';
 
-/** Called once for each message and each subscriber that misses it. `subscriber`: its session, queue or broker. */
-export type TopicDropListener = (topic: string, cause: TopicDropCause, subscriber: string) => void;
+/** A subscriber misses `count` messages, by default one. `subscriber`: its session, queue or broker. */
+export type TopicDropListener = (topic: string, cause: TopicDropCause, subscriber: string, count?: number) => void;

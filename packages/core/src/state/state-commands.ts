@@ -75,6 +75,7 @@ export class StateCommands {
         this.#messages.enqueue(position, input);
         return true;
       case commandType.relayed:
+      case commandType.linkGap:
         return true;
       case commandType.published:
       case commandType.publishedToAll:

@@ -1,7 +1,7 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import { allQueues, defaultHost, inHost } from '@lockstep/kernel';
+import { allQueues, defaultHost, hostOf, inHost } from '@lockstep/kernel';
 
-import { completesDemand, isCollecting } from '../demand/demand-route.ts';
+import { completesDemand, isCollecting, isPresence } from '../demand/demand-route.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import { isQueueDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../link/messages.ts';
@@ -9,6 +9,7 @@ import { noteAnnouncedLinks } from '../routing/announced-links.ts';
 import type { BrokerLink } from './broker-links.ts';
 import type { ForwardReader } from './forward-reader.ts';
 import type { LinkContext } from './link-context.ts';
+import type { SourceOutages } from './source-outages.ts';
 
 /**
  * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
@@ -22,10 +23,12 @@ export class DemandExchange {
   isFlushDue = false;
   readonly #context: LinkContext;
   readonly #forwards: ForwardReader;
+  readonly #outages: SourceOutages;
 
-  constructor(context: LinkContext, forwards: ForwardReader) {
+  constructor(context: LinkContext, forwards: ForwardReader, outages: SourceOutages) {
     this.#context = context;
     this.#forwards = forwards;
+    this.#outages = outages;
   }
 
   /** Sets all known local demand, before the first link announces any. */
@@ -132,7 +135,8 @@ export class DemandExchange {
     if (changes.length > 0) proposals.add(() => port.propose({ type: 'interests', changes }));
 
     const queues = new Set<string>();
-    for (const { destination } of demanded) {
+    for (const { destination, broker } of demanded) {
+      if (isPresence(destination)) this.#outages.update(broker, hostOf(destination));
       if (isQueueDemand(destination)) queues.add(destination);
     }
     if (queues.size === 0) return;

@@ -10,6 +10,7 @@ import { isAddressed, withinFilter } from './forwarded-messages.ts';
 import type { LinkContext } from './link-context.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import { peerStore } from './link-status.ts';
+import type { SourceOutages } from './source-outages.ts';
 import type { UnstoredRouter } from './unstored-router.ts';
 
 /**
@@ -22,11 +23,13 @@ export class LinkRunner {
   readonly #context: LinkContext;
   readonly #connections: ConnectionPort;
   readonly #unstored: UnstoredRouter;
+  readonly #outages: SourceOutages;
 
-  constructor(context: LinkContext, connections: ConnectionPort, unstored: UnstoredRouter) {
+  constructor(context: LinkContext, connections: ConnectionPort, unstored: UnstoredRouter, outages: SourceOutages) {
     this.#context = context;
     this.#connections = connections;
     this.#unstored = unstored;
+    this.#outages = outages;
   }
 
   /** No link of that name may exist. */
@@ -57,7 +60,10 @@ export class LinkRunner {
     if (input.type === 'connected' || input.type === 'disconnected') outboxes.get(name)!.clear();
     const link = links.get(name)!;
     const actions: LinkAction<ForwardedMessage>[] = [];
+    const { state, peer } = link;
     link.step(input, port.now(), actions);
+    if ((state === 'open') !== (link.state === 'open'))
+      this.#outages.update(state === 'open' ? peer : link.peer, link.filter.host);
     if (link.state !== 'open') creditWatch.close(name);
     for (const action of actions) this.#perform(name, action);
   }

@@ -29,6 +29,7 @@ import type { LinkContext } from './link-context.ts';
 import { LinkReleases } from './link-releases.ts';
 import { LinkRunner } from './link-runner.ts';
 import { absentLinks, findFurtherLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import { SourceOutages } from './source-outages.ts';
 import { UnstoredRouter } from './unstored-router.ts';
 
 /**
@@ -40,6 +41,7 @@ import { UnstoredRouter } from './unstored-router.ts';
  *   `ForwardReader`   binds stored topic messages to links
  *   `UnstoredRouter`  routes the messages that are not stored
  *   `LinkReleases`    deletes what the log keeps about a link that is gone
+ *   `SourceOutages`   tells subscribers of the messages that they have missed in a long outage
  *
  * For example, a message waits in /queue/jobs here, and a worker subscribes to that queue at the broker in Lyon:
  *
@@ -55,6 +57,7 @@ export class MasterLinks {
   readonly #exchange: DemandExchange;
   readonly #forwards: ForwardReader;
   readonly #releases: LinkReleases;
+  readonly #outages: SourceOutages;
   readonly #startedMs: number;
 
   /**
@@ -71,9 +74,10 @@ export class MasterLinks {
     const unstored = new UnstoredRouter(context);
     this.#context = context;
     this.#startedMs = port.now();
-    this.#runner = new LinkRunner(context, connections, unstored);
+    this.#outages = new SourceOutages(context);
+    this.#runner = new LinkRunner(context, connections, unstored, this.#outages);
     this.#forwards = new ForwardReader(context);
-    this.#exchange = new DemandExchange(context, this.#forwards);
+    this.#exchange = new DemandExchange(context, this.#forwards, this.#outages);
     this.#releases = new LinkReleases(context, this.#exchange);
     this.#exchange.start();
     port.connect(context.remoteDemand, (message) => unstored.send(message));
@@ -126,6 +130,7 @@ export class MasterLinks {
 
     // A tick can close a link, which removes the routes over it.
     this.#exchange.applyRemoteDemand();
+    this.#outages.reportDue();
     // A release proposes directly, and must not overtake proposals that wait.
     if (proposals.isEmpty) this.#releases.releaseRemoved();
 
@@ -166,7 +171,7 @@ export class MasterLinks {
     const { port, links, demand, interests, proposals } = this.#context;
     if (this.#exchange.isFlushDue || demand.hasMoreChanges || !interests.hasCopiedAll) return 0;
     if (!proposals.isEmpty) return retryMs;
-    let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs);
+    let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
     for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - port.now());
   }

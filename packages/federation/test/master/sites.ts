@@ -110,6 +110,8 @@ export class Site implements ConnectionPort {
   demandBytesMax: number = Infinity;
   /** A change takes effect with the next mastership. */
   networkTtl = 8;
+  /** A change takes effect with the next mastership. */
+  holdMs = 600_000;
   collectors: readonly Collector[] = [];
   broker: Broker;
   links: MasterLinks | null = null;
@@ -145,7 +147,7 @@ export class Site implements ConnectionPort {
       hasQueueLimits: () => this.policies.size > 0,
       sendsRefused,
       isWitnessFull: () => this.isWitnessFull,
-      onTopicDrop: (...drop: readonly string[]) => void this.drops.push(drop.join(' ')),
+      onTopicDrop: (...drop: readonly unknown[]) => void this.drops.push(drop.join(' ')),
     };
     this.options = { ...defaultBrokerOptions, run: `r-${name}`, ...clock, records, filterOf, ...limits };
     this.broker = new Broker(this.options);
@@ -299,7 +301,11 @@ export class Site implements ConnectionPort {
     if (port !== null && this.links === null) {
       const { networkTtl } = this;
       const options = { broker: this.name, random, renewals, networkTtl, replayDelay: { ms: 100, msMax: 5000 } };
-      this.links = MasterLinks.open(port, { ...options, holdMs: 600_000, demandBytesMax: this.demandBytesMax }, this);
+      this.links = MasterLinks.open(
+        port,
+        { ...options, holdMs: this.holdMs, demandBytesMax: this.demandBytesMax },
+        this,
+      );
       for (const plan of this.plans) this.links?.add(plan);
     }
     this.links?.processTurn();

@@ -15,6 +15,7 @@ import { membershipChange, withRemovalAdvice } from '../members/member-request.t
 import type { MembersChange } from '../members/member-request.ts';
 import { readMemberUsers } from '../members/member-users.ts';
 import { BrokerRunner } from '../runner/broker-runner.ts';
+import type { SpoolFiles } from '../runner/spool-files.ts';
 import { AppliedSettings } from '../settings/applied-settings.ts';
 import { membersAnswer, nodeStatus, readiness } from '../status/node-status.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from '../status/status-types.ts';
@@ -22,6 +23,7 @@ import { withDetails } from '../watch/node-details.ts';
 import { TopicDrops } from '../watch/topic-drops.ts';
 import { createNodeBroker, memoryOptionsOf } from './create-node-broker.ts';
 import type { NodeBrokerPorts } from './create-node-broker.ts';
+import { createSpool } from './create-spool.ts';
 import { LogEvents } from './log-events.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import { createNodeServices } from './node-services.ts';
@@ -53,6 +55,7 @@ export class BrokerNode implements RunningNode {
   readonly #broker: Broker;
   readonly #runner: BrokerRunner;
   readonly #topicDrops: TopicDrops;
+  readonly #spool: SpoolFiles;
   readonly #hostLimits: HostLimits;
   readonly #clients: ClientServer;
   readonly #role: RoleTracker;
@@ -74,12 +77,13 @@ export class BrokerNode implements RunningNode {
     const turns = new InputScheduler(clock);
     this.#topicDrops = new TopicDrops(clock, options.log, (name) => this.#broker.replica.generationOf(name));
 
+    const parts = { limits: this.#limits, openedLog: () => this.#log, runner: () => this.#runner };
+    this.#spool = createSpool(options, parts);
     const ports: NodeBrokerPorts = {
+      ...parts,
       run,
-      limits: this.#limits,
-      openedLog: () => this.#log,
       log: () => this.log,
-      runner: () => this.#runner,
+      spool: this.#spool,
       settings: () => this.appliedSettings,
       voterDisks: () => this.#services?.voterDisks ?? null,
       onTopicDrop: this.#topicDrops.count,
@@ -135,6 +139,7 @@ export class BrokerNode implements RunningNode {
     const node = new BrokerNode(options);
     try {
       await node.#clients.open();
+      if (options.limits.topicSpoolBytes !== undefined) await node.#spool.clear();
       await node.appliedSettings.load();
       await node.#openLog();
       node.#runner.isStarting = false;
@@ -210,6 +215,7 @@ export class BrokerNode implements RunningNode {
     this.#services?.nodeLinks.end('this node is stopping');
     this.#runner.close();
     await this.#services?.history.closed();
+    await this.#spool.settled();
     await this.log.close();
     await this.appliedSettings.close();
     this.#services?.close();

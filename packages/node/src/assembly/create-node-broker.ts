@@ -1,5 +1,5 @@
 import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
-import type { BrokerOptions, SettingsRevision, TopicDropListener } from '@lockstep/core';
+import type { BrokerOptions, SettingsRevision, SpoolPort, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, isSentToDeclaredQueue, schedulesDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
@@ -23,6 +23,7 @@ export interface NodeBrokerPorts {
   readonly runner: () => BrokerRunner;
   /** Null until the log is open. */
   readonly voterDisks: () => VoterDisks | null;
+  readonly spool: SpoolPort;
   readonly onTopicDrop: TopicDropListener;
   readonly settings: () => AppliedSettings;
 }
@@ -101,6 +102,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     ...diskOptionsOf(ports),
     servingNodes: () => [options.node, ...(openedLog()?.otherStateHolders ?? [])],
     topicBacklogBytesMax: options.limits.topicBacklogBytes,
+    spool: ports.spool,
     onTopicDrop: ports.onTopicDrop,
   });
   if (destinations === undefined) return broker;

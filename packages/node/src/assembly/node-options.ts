@@ -70,7 +70,8 @@ export interface BrokerNodeOptions {
     | 'isForDeadLetters'
     | 'collectors'
     | 'onReload'
-  >;
+  > &
+    Partial<Pick<DestinationPolicies, 'hasSlowSubscriberPolicy'>>;
   /** Returns the exchanges of the settings in force. Absent: there are none. */
   readonly exchangeNames?: (host: string) => ExchangeNames;
   /** Absent: the node does not check for alarms. */
@@ -241,8 +242,10 @@ export interface LimitOptions extends StompLimits {
    */
   readonly heapBytes?: number;
   readonly connections: number;
-  /** Messages that may wait for a topic subscription before its client is disconnected as too slow. */
+  /** Messages that may wait in memory for a topic subscription. */
   readonly topicBacklogBytes: number;
+  /** Further messages that may wait on the disk, for all topic subscriptions together. Absent: none. */
+  readonly topicSpoolBytes?: number;
 }
 
 /** How many message ids are remembered to detect duplicates, and for how long. */

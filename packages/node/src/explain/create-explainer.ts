@@ -20,6 +20,8 @@ export function createExplainer(parts: NodeParts, links: AskableLinks, trendOf: 
     links,
     trendOf,
     topicBacklogBytes: limits.topicBacklogBytes,
+    isSpooled: (topic) =>
+      (limits.topicSpoolBytes ?? 0) > 0 && options.destinations?.hasSlowSubscriberPolicy?.(topic) !== true,
     topicDrops: () => parts.topicDrops.list(),
     readRecords: (positions) => log.readPayloads(positions),
     policyOf: (destination) => options.destinations?.policyOf(destination) ?? defaultPolicyOf(destination),

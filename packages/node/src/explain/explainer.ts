@@ -54,6 +54,7 @@ import {
   topicReasons,
   summarizeTopic,
 } from './topic-reasons.ts';
+import type { WhenSlow } from './topic-reasons.ts';
 import type {
   Explanation,
   MasterWait,
@@ -96,6 +97,8 @@ export interface ExplainerPorts {
   readonly trendOf: BrokerHistory['trendOf'];
   /** Bytes of messages that may wait for one topic subscriber. */
   readonly topicBacklogBytes: number;
+  /** Whether the topic's messages beyond `topicBacklogBytes` wait on the disk. Absent: they do not. */
+  readonly isSpooled?: (topic: string) => boolean;
   readonly topicDrops: () => readonly TopicDropView[];
   readonly policyOf: (destination: string) => DestinationPolicy;
 }
@@ -161,10 +164,14 @@ export class Explainer {
 
   /** For alarms: why one of this node's subscribers of topics, or readers of streams, is behind. */
   examineSubscriber(subscriber: SubscriptionDetails): readonly Reason[] {
-    const { node, topicBacklogBytes, policyOf } = this.#ports;
+    const { node, topicBacklogBytes } = this.#ports;
     const input = { nodes: [{ node, subscriptions: [this.#withClient(subscriber)] }] };
-    const { slowSubscriber } = policyOf(splitComposite(subscriber.destination)[0]!);
-    return [...subscriberReasons(input, topicBacklogBytes, slowSubscriber), ...readerReasons(input)];
+    const whenSlow = this.#whenSlow(splitComposite(subscriber.destination)[0]!);
+    return [...subscriberReasons(input, topicBacklogBytes, whenSlow), ...readerReasons(input)];
+  }
+
+  #whenSlow(topic: string): WhenSlow {
+    return this.#ports.isSpooled?.(topic) === true ? 'spool' : this.#ports.policyOf(topic).slowSubscriber;
   }
 
   /** For alarms: why this node's clients wait. `committed`: the position up to which it should have applied the log. */
@@ -240,11 +247,10 @@ export class Explainer {
       const hasReceivers = queues.length > 0 || broker.replica.hasRemoteDemand(name);
       const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
-      const { slowSubscriber } = policyOf(name);
       const ofLinks = refusalReasons(input, (refusal) => holdsUpTopic(refusal, name));
       const refusals = refusingQueueReasons(queues, broker.status, policyOf);
       const isRefused = refusals.length > 0;
-      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, slowSubscriber, {
+      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, this.#whenSlow(name), {
         isRetained,
         queues,
         isRefused,

@@ -29,9 +29,11 @@ export function summarizeTopic(input: ExplainInput, where: string): string {
   return `${formatQuantity(total, 'subscriber')}${where}, ${formatQuantity(waiting, 'message')} waiting`;
 }
 
-type WhenSlow = DestinationPolicy['slowSubscriber'];
+export type WhenSlow = DestinationPolicy['slowSubscriber'] | 'spool';
 
 const overflowConsequences: Readonly<Record<WhenSlow, string>> = {
+  spool:
+    'they wait on the disk. It is disconnected if it then stops for 30 s, if limits.topicSpoolBytes is used up, or if its user is restricted',
   disconnect: 'it is disconnected',
   'drop-oldest': 'the oldest of them are dropped',
   'drop-newest': 'the newest of them are dropped',
@@ -128,8 +130,8 @@ export function storedReasons(queues: readonly QueueStatus[]): readonly Reason[]
 
 function behindReason(subscriber: Subscriber, backlogBytesMax: number, policy: WhenSlow): Reason {
   const { node, session, client, waitingMessages, waitingBytes, unsettled, unsentBytes, droppedMessages } = subscriber;
-  // With the policy `disconnect`, dropped messages show that the subscriber has set `activemq.maximumPendingMessageLimit`.
-  const whenSlow = policy === 'disconnect' && droppedMessages > 0 ? 'drop-oldest' : policy;
+  // Without a policy that drops, dropped messages show that the subscriber has set `activemq.maximumPendingMessageLimit`.
+  const whenSlow = policy !== 'drop-newest' && droppedMessages > 0 ? 'drop-oldest' : policy;
   const subscriberText = formatClient(subscriber);
   const backlog = { waitingMessages, waitingBytes, droppedMessages, unsettled, unsentBytes };
   const details = { node, session, client, ...backlog, backlogBytesMax, whenSlow };

@@ -50,6 +50,8 @@ const uncommittedBytesMax = 256 * mebibyte;
 const unsentBytesMax = 64 * mebibyte;
 /** The newest entries of the log, which stay in memory. */
 const tailBytesMax = 64 * mebibyte;
+/** Topic messages that were read back from the spool. */
+const spoolMemoryBytesMax = 32 * mebibyte;
 
 /** The heap of a node without clients and messages, and with full caches of names. */
 export const programHeapBytes: number = 48 * mebibyte;
@@ -102,6 +104,8 @@ export interface NodeLimits {
   readonly memory: MemoryAmount;
   readonly output: OutputPoolOptions;
   readonly windowBytes: number;
+  /** See `SpoolPort.memoryBytes`. */
+  readonly spoolMemoryBytes: number;
   /** See `BrokerOptions.hashedIdBytesMax`. */
   readonly hashedIdBytesMax: number;
   /** See `MasterLinksOptions.demandBytesMax`. */
@@ -153,6 +157,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
     memory,
     output: outputPoolOptions(processBytes / 8),
     windowBytes,
+    spoolMemoryBytes: Math.min(spoolMemoryBytesMax, processBytes / 32),
     hashedIdBytesMax: Math.min(hashedIdBytesMax, hashedIdsShare * processBytes),
     demandBytesMax: heapShareBytes(heapShares.demand, heapBytesMax),
     cacheBytesMax:
@@ -170,7 +175,7 @@ export interface DescriptorShares {
 
 /**
  * Descriptors for everything except incoming connections: Node.js, the lock file, listeners, snapshots, 24 for the
- * journal, 64 for the record store, links.
+ * journal, 64 for the record store, 6 for the spool, links.
  */
 const ownDescriptors = 136;
 const adminConnectionsMax = 256;

@@ -170,6 +170,12 @@ export class DestinationPolicies {
     return this.#byHost.of(hostOf(destination)).find(({ pattern }) => pattern.covers(plain))?.rule;
   }
 
+  /** Whether the topic's rule sets `slowSubscriber`, to any value. */
+  hasSlowSubscriberPolicy(topic: string): boolean {
+    // `policyOf` has a cache, and answers for the subscribers that drop messages, which ask again and again.
+    return this.policyOf(topic).slowSubscriber !== 'disconnect' || this.ruleOf(topic)?.slowSubscriber !== undefined;
+  }
+
   policyOf(destination: string): DestinationPolicy {
     const cached = this.#cache.get(destination);
     if (cached !== undefined) return cached;

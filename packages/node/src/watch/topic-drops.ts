@@ -87,13 +87,13 @@ export class TopicDrops {
     this.#logger = logger;
   }
 
-  readonly count: TopicDropListener = (topic, cause, subscriber) => {
+  readonly count: TopicDropListener = (topic, cause, subscriber, count = 1) => {
     const latest = this.#latest;
     const isLatest = latest?.topic === topic && latest.cause === cause && this.#isCurrent(latest);
     const row = isLatest ? latest : this.#use(topic, cause);
-    row.messages++;
+    row.messages += count;
     row.lastMs = Math.round(this.#clock.wallMs());
-    this.totals[causes[cause][0]]++;
+    this.totals[causes[cause][0]] += count;
     if (!row.isLogged) this.#log(row, subscriber);
   };
 

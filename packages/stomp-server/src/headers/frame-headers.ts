@@ -166,7 +166,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
         'The [key](../clients/keys.md#keys-in-stomp) that the message has in this queue. SEND ignores it.',
       ],
       ['x-stream-offset', 'For the reader of a [stream](../clients/streams.md): the same as `message-id`.'],
-      ['gap', '`true` if this reader may have missed messages before this one.'],
+      ['gap', '`true` if this reader of a stream, or subscriber of a topic, may have missed messages before this one.'],
       ['browser', '`end`: there are no more messages to browse.'],
       ['lockstep-pull', '`empty`: there is no message for the [pull](../clients/queues.md#pull-one-message).'],
       [

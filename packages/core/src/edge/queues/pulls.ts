@@ -45,7 +45,7 @@ export class Pulls {
   readonly #timers: Timers;
   readonly #byKey = new Map<number, Puller>();
   #changed = new Set<PullState>();
-  /** The subscriptions whose empty answers wait until this node has added the consumers of new queues. */
+  /** The subscriptions whose empty answers wait until this node has added the consumers of new queues, or has read a topic's spooled messages. */
   #blocked: PullState[] = [];
   #lastKey = 0;
 
@@ -149,6 +149,7 @@ export class Pulls {
       this.#topics.wake(sources.topic);
       return this.#noteChange(state);
     }
+    if (sources.topic?.isLoading === true) return void this.#blocked.push(state);
     if (state.isInTransit || !outbox.isOpen) return;
     if (waiting.empty !== null && this.#handleEmpty(state, waiting, sources, effects)) return;
     const leftMs = waiting.dueAtMs - options.monotonicMs();

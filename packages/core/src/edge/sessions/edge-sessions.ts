@@ -289,11 +289,11 @@ export class EdgeSessions {
   }
 
   /** Closes the session of a topic subscription that is too slow. */
-  closeSlow(consumer: TopicSubscription, effects: BrokerEffect[]): void {
-    const { backlogBytes, unsettled, destination } = consumer;
-    const held = backlogBytes > 0 ? `${backlogBytes} bytes` : `${unsettled} unacknowledged messages`;
+  closeSlow(consumer: TopicSubscription, detail: string | null, effects: BrokerEffect[]): void {
+    const { waitingBytes, unsettled, destination } = consumer;
+    const held = waitingBytes > 0 ? `${waitingBytes} bytes` : `${unsettled} unacknowledged messages`;
     const message = `${held} wait for the subscription to ${destination}: it does not keep up`;
-    this.#close(consumer.session, 'slow-consumer', message, effects);
+    this.#close(consumer.session, 'slow-consumer', detail === null ? message : `${message}, and ${detail}`, effects);
   }
 
   /** Closes a session for lack of memory. The session may not have made a request yet, and is then unknown here. */

@@ -1,6 +1,6 @@
 import { isAdvisoryTopic, matchesAdvisories } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
-import type { BrokerEffect, Message } from '../../model/effects.ts';
+import type { BrokerEffect, Message, SlowSubscriber } from '../../model/effects.ts';
 import type { SubscriberDetails, SubscriptionDetails, TopicStatus } from '../../model/status.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
@@ -9,6 +9,8 @@ import type { SessionKey, TopicInterest } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import { compactMessages } from './compact-messages.ts';
+import type { SpoolRecord } from './spool-records.ts';
+import { TopicSpool } from './topic-spool.ts';
 import { TopicSubscription } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
 
@@ -34,6 +36,9 @@ export interface TopicHolding {
   bytes: number;
 }
 
+/** Ends the session of a subscription that does not keep up. `detail`: a further reason for the ERROR. */
+export type CloseSlow = (consumer: TopicSubscription, detail: string | null, effects: BrokerEffect[]) => void;
+
 /** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
 export class TopicFanOut {
   /** Consumers by the topic name or pattern to which they have subscribed. */
@@ -45,18 +50,23 @@ export class TopicFanOut {
    */
   readonly #advisoryIndex = new DestinationIndex<TopicSubscription>();
   readonly #filters: TopicFilters;
-  /** Number of published messages. */
+  readonly #spool: TopicSpool;
+  /** Number of the messages that were compared with selectors. */
   #round = 0;
   #awake: TopicSubscription[] = [];
   /** True while the session of a slow subscriber is being closed, with all its subscriptions. */
   #isClosingSlow = false;
   readonly #context: EdgeContext;
-  readonly #closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void;
+  readonly #closeSlow: CloseSlow;
 
-  constructor(context: EdgeContext, closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void) {
+  constructor(context: EdgeContext, closeSlow: CloseSlow) {
     this.#context = context;
     this.#closeSlow = closeSlow;
     this.#filters = new TopicFilters(context.options.filterOf);
+    this.#spool = new TopicSpool(context, {
+      isFor: (consumer, record) => this.#isFor(consumer, record),
+      wake: (consumer) => this.wake(consumer),
+    });
   }
 
   /** `after`: the number of this node's last message that the consumer must not receive. */
@@ -77,6 +87,7 @@ export class TopicFanOut {
 
   unsubscribe(consumer: TopicSubscription): void {
     consumer.end(this.#isClosingSlow);
+    this.#spool.remove(consumer);
     this.#filters.release(consumer.filter);
     for (const part of splitComposite(consumer.destination)) {
       const consumers = this.#topics.get(part);
@@ -110,12 +121,27 @@ export class TopicFanOut {
    */
   publish(message: Message, ownNumber: number, from: SessionKey): void {
     this.#round++;
-    const index = isAdvisoryTopic(message.destination) ? this.#advisoryIndex : this.#index;
-    for (const consumer of index.find(message.destination)) {
+    let spooled: TopicSubscription[] | null = null;
+    for (const consumer of this.#findSubscribers(message)) {
       if (ownNumber <= consumer.after || !consumer.accepts(message, from, this.#round)) continue;
-      consumer.publish(message, this.#context.options.topicBacklogBytesMax);
+      if (consumer.cursor !== null) (spooled ??= []).push(consumer);
+      else {
+        consumer.publish(message, this.#context.options.topicBacklogBytesMax);
+        this.#spool.admit(consumer);
+      }
       this.wake(consumer);
     }
+    if (spooled !== null) this.#spool.append({ message, ownNumber, from }, spooled);
+  }
+
+  #findSubscribers({ destination }: Message): ReadonlySet<TopicSubscription> {
+    return (isAdvisoryTopic(destination) ? this.#advisoryIndex : this.#index).find(destination);
+  }
+
+  /** Repeats the decision of `publish` for one subscription. */
+  #isFor(consumer: TopicSubscription, { message, ownNumber, from }: SpoolRecord): boolean {
+    if (ownNumber <= consumer.after || !this.#findSubscribers(message).has(consumer)) return false;
+    return consumer.accepts(message, from, ++this.#round);
   }
 
   /** Schedules a consumer whose window may have room for waiting messages. */
@@ -127,13 +153,19 @@ export class TopicFanOut {
   }
 
   get hasWork(): boolean {
-    return this.#awake.length > 0;
+    return this.#awake.length > 0 || this.#spool.hasReaders;
+  }
+
+  /** See `Broker.nextTimerMs`. */
+  get nextInMs(): number {
+    return this.#spool.nextInMs;
   }
 
   /** Fills the windows of all scheduled consumers until the turn's share is spent. */
   flush(effects: BrokerEffect[]): void {
     const { options, turnBudget: share } = this.#context;
     const behind: TopicSubscription[] = [];
+    if (this.#spool.hasReaders) this.#disconnectSpooled(effects);
     const consumers = this.#awake;
     this.#awake = [];
     for (const [i, consumer] of consumers.entries()) {
@@ -143,18 +175,37 @@ export class TopicFanOut {
       }
       consumer.isAwake = false;
       if (consumer.isGone) continue;
-      const before = effects.length;
-      consumer.dispatch(effects, options.wallMs);
-      share.spend(effects.length - before);
-      if (consumer.backlogMessages > 0) behind.push(consumer);
+      this.#dispatch(consumer, effects);
+      if (consumer.backlogMessages > 0 && consumer.cursor === null) behind.push(consumer);
     }
     const slow = behind.filter((one) => this.#limitBacklog(one, options.topicBacklogBytesMax, effects));
-    for (const consumer of slow) this.#disconnect(consumer, effects);
+    for (const consumer of slow) this.#disconnect(consumer, null, effects);
+    if (this.#spool.hasReaders) this.#spool.flush();
   }
 
-  #disconnect(consumer: TopicSubscription, effects: BrokerEffect[]): void {
+  #dispatch(consumer: TopicSubscription, effects: BrokerEffect[]): void {
+    const { options, turnBudget } = this.#context;
+    for (;;) {
+      const before = effects.length;
+      consumer.dispatch(effects, options.wallMs);
+      turnBudget.spend(effects.length - before);
+      if (consumer.cursor === null) return;
+      this.#spool.refill(consumer);
+      if (!consumer.hasWork) return;
+      if (turnBudget.isSpent) return this.wake(consumer);
+    }
+  }
+
+  #disconnectSpooled(effects: BrokerEffect[]): void {
+    for (const [consumer, detail] of this.#spool.takeSlow()) {
+      effects.push(slowSubscriberOf(consumer, 'disconnect', consumer.waitingBytes));
+      this.#disconnect(consumer, detail, effects);
+    }
+  }
+
+  #disconnect(consumer: TopicSubscription, detail: string | null, effects: BrokerEffect[]): void {
     this.#isClosingSlow = true;
-    this.#closeSlow(consumer, effects);
+    this.#closeSlow(consumer, detail, effects);
     this.#isClosingSlow = false;
   }
 
@@ -174,7 +225,7 @@ export class TopicFanOut {
       let [sum, most] = [0, 0];
       for (const consumer of consumers) {
         if (consumer.heldMessages === 0 || splitComposite(consumer.destination)[0] !== name) continue;
-        const bytes = consumer.heldBytes;
+        const bytes = consumer.heldBytes + Math.min(consumer.cursor?.bytes ?? 0, this.#spool.unwrittenBytes);
         all.push({ consumer, bytes });
         sum += bytes;
         most = Math.max(most, bytes);
@@ -206,25 +257,23 @@ export class TopicFanOut {
       if (consumer.isGone) continue;
       const before = consumer.heldBytes;
       const isSlow = this.#limitBacklog(consumer, consumer.countedBytes / 2, effects);
-      if (isSlow || consumer.heldBytes > 0.9 * before) this.#disconnect(consumer, effects);
+      if (isSlow || consumer.heldBytes > 0.9 * before) this.#disconnect(consumer, null, effects);
     }
   }
 
   /** Applies the policy for slow subscribers, and reports them. True: the consumer has to be disconnected. */
   #limitBacklog(consumer: TopicSubscription, bytesMax: number, effects: BrokerEffect[]): boolean {
     const { policyOf } = this.#context.options;
-    const { pendingMessagesMax: messagesMax, backlogBytes: waitingBytes } = consumer;
+    const { pendingMessagesMax: messagesMax, waitingBytes } = consumer;
     if (consumer.countedBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
-    const { session, subscription, destination, droppedMessages: before } = consumer;
+    const { destination, droppedMessages: before } = consumer;
     // A subscriber that has set `pendingMessagesMax` wants the newest messages, whatever the policy says.
     const whenSlow = messagesMax === Infinity ? policyOf(destination).slowSubscriber : 'drop-oldest';
     if (whenSlow !== 'disconnect') consumer.drop(whenSlow === 'drop-oldest' ? 'oldest' : 'newest', bytesMax);
     const { droppedMessages } = consumer;
     // Reports the first drop, and then each doubling of the number of dropped messages.
-    if (before === 0 || Math.log2(before) < Math.floor(Math.log2(droppedMessages))) {
-      const details = { session, subscription, destination, whenSlow, waitingBytes, droppedMessages };
-      effects.push({ type: 'slowSubscriber', ...details });
-    }
+    if (before === 0 || Math.log2(before) < Math.floor(Math.log2(droppedMessages)))
+      effects.push(slowSubscriberOf(consumer, whenSlow, waitingBytes));
     return whenSlow === 'disconnect';
   }
 
@@ -235,7 +284,12 @@ export class TopicFanOut {
 
   /** Ends all subscriptions. */
   clear(): void {
-    for (const consumers of this.#topics.values()) for (const consumer of consumers) consumer.end(false);
+    for (const consumers of this.#topics.values()) {
+      for (const consumer of consumers) {
+        consumer.end(false);
+        this.#spool.remove(consumer);
+      }
+    }
     this.#topics.clear();
     this.#index.clear();
     this.#advisoryIndex.clear();
@@ -266,18 +320,26 @@ export class TopicFanOut {
       let waitingMessages = 0;
       let waitingBytes = 0;
       let droppedMessages = 0;
-      for (const { backlogMessages, backlogBytes, droppedMessages: dropped } of consumers) {
-        droppedMessages += dropped;
-        waitingMessages += backlogMessages;
-        waitingBytes += backlogBytes;
+      for (const consumer of consumers) {
+        droppedMessages += consumer.droppedMessages;
+        waitingMessages += consumer.waitingMessages;
+        waitingBytes += consumer.waitingBytes;
       }
       return { name, consumers: consumers.size, waitingMessages, waitingBytes, droppedMessages };
     });
   }
 }
 
+function slowSubscriberOf(
+  { session, subscription, destination, droppedMessages }: TopicSubscription,
+  whenSlow: SlowSubscriber['whenSlow'],
+  waitingBytes: number,
+): SlowSubscriber {
+  return { type: 'slowSubscriber', session, subscription, destination, whenSlow, waitingBytes, droppedMessages };
+}
+
 function detailsOf(consumer: TopicSubscription): SubscriptionDetails {
-  const { session, destination, subscription, unsettled, backlogMessages, backlogBytes, droppedMessages } = consumer;
-  const waiting = { waitingMessages: backlogMessages, waitingBytes: backlogBytes, droppedMessages };
+  const { session, destination, subscription, unsettled, waitingMessages, waitingBytes, droppedMessages } = consumer;
+  const waiting = { waitingMessages, waitingBytes, droppedMessages };
   return { session, destination, subscription, consumer: null, unsettled, ...waiting };
 }

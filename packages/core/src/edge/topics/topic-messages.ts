@@ -1,4 +1,4 @@
-import { isAdvisoryTopic, isTopic } from '@lockstep/kernel';
+import { ByteReader, hostOf, isAdvisoryTopic, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { commandType, isTakeOver } from '../../model/commands/format.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
@@ -42,6 +42,7 @@ export class TopicMessages {
 
   /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
   publishLogged(position: LogPosition, command: Uint8Array): void {
+    if (command[1] === commandType.linkGap) return this.#expectGap(command);
     const isOfScheduleOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
     const head = isOfScheduleOrLink ? null : readPublicationHead(position, command);
     // While this node has no sequence (epoch 0), the entries that it applies are older than all its subscriptions.
@@ -59,6 +60,15 @@ export class TopicMessages {
     // A message that is stored in this very entry is not from a transaction, so no duplicate can take its place.
     if (head.stored === position) this.#deliver(published, false);
     else this.#deliverOnce(published, false);
+  }
+
+  /** See `IncomingPort.reportGap`. */
+  #expectGap(command: Uint8Array): void {
+    const input = new ByteReader(command);
+    input.skip(2);
+    const [host, fromMs] = [input.text(), input.number()];
+    for (const consumer of new Set(this.#topics.subscribers()))
+      if (hostOf(consumer.destination) === host) consumer.expectGap(fromMs);
   }
 
   /** True if the message arrives for the first time. The log and a new master may repeat forwarded messages. */

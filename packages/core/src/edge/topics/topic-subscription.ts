@@ -1,6 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../../model/effects.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
 import { Fifo } from '../../model/fifo.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import type { WindowFreeze } from '../../model/prefetch-window.ts';
@@ -12,6 +13,8 @@ import type { LocalCopySubscription } from '../queues/local-copy-subscription.ts
 import type { PullState } from '../queues/pull-state.ts';
 import type { RetainedReplay } from '../streams/retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import type { SpoolCursor } from './spool-cursor.ts';
+import { TopicGaps } from './topic-gaps.ts';
 import type { TopicFilter } from './topic-filters.ts';
 
 /** From this length on, if most delivered messages in the list are settled, the others move to `#stragglers`. */
@@ -103,7 +106,10 @@ class DeliveredMessages {
 /** First tag of live messages in a subscription with a replay. Lower tags belong to the replay. */
 export const firstLiveTag: number = 2 ** 40;
 
-/** A topic subscription. Messages wait here while its window is full; the caller bounds their size. */
+/**
+ * A topic subscription. Messages wait in its backlog while its window is full. The caller bounds the backlog, or puts
+ * further messages into the `TopicSpool`.
+ */
 export class TopicSubscription {
   readonly kind = 'topic';
   readonly session: SessionId;
@@ -114,6 +120,10 @@ export class TopicSubscription {
   readonly filter: TopicFilter | null;
   /** See `SubscriptionOptions.pendingMessagesMax`; Infinity: no limit. */
   readonly pendingMessagesMax: number;
+  /** False: its user is restricted, or it has asked for the newest messages. */
+  readonly maySpool: boolean;
+  /** Null: all its waiting messages are in memory. `TopicSpool` sets it. */
+  cursor: SpoolCursor | null = null;
   /** Null: the subscription has a prefetch window. */
   readonly pulls: PullState | null;
   /** Session whose messages the subscription excludes; 0: none. */
@@ -127,6 +137,8 @@ export class TopicSubscription {
    */
   #oversized: Message[] | null = null;
   #dropped = 0;
+  /** Null: it has never missed a message. */
+  #gaps: TopicGaps | null = null;
   readonly #onDrop: TopicDropListener;
   #delivered = new DeliveredMessages(1);
   /** Messages that the client has returned. They are delivered before the backlog. */
@@ -161,6 +173,7 @@ export class TopicSubscription {
     this.after = after;
     this.pulls = request.pulls ?? null;
     this.pendingMessagesMax = request.options?.pendingMessagesMax ?? Infinity;
+    this.maySpool = request.isRestricted !== true && this.pendingMessagesMax === Infinity;
     this.#deliveriesMax = request.attributes?.maxDeliveries ?? null;
     this.#window =
       this.pulls === null
@@ -168,7 +181,16 @@ export class TopicSubscription {
         : new PrefetchWindow(Infinity, Infinity, freeze);
   }
 
-  /** Memory that the waiting messages take. */
+  /** The backlog and the subscription's messages in the spool. */
+  get waitingMessages(): number {
+    return this.#backlog.size + (this.cursor?.messages ?? 0);
+  }
+
+  get waitingBytes(): number {
+    return this.#backlogBytes + (this.cursor?.bytes ?? 0);
+  }
+
+  /** Memory that the backlog takes. */
   get backlogBytes(): number {
     return this.#backlogBytes;
   }
@@ -178,7 +200,7 @@ export class TopicSubscription {
     return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
   }
 
-  /** The number of messages that wait for this subscription, or that its client has not settled. */
+  /** The number of messages in memory that wait for this subscription, or that its client has not settled. */
   get heldMessages(): number {
     return this.#window.messages + this.#backlog.size + this.#returned.size;
   }
@@ -199,12 +221,23 @@ export class TopicSubscription {
 
   /**
    * Returns for how many milliseconds the client has neither got nor settled a message, judging by the earlier calls of
-   * this method. Time in which the subscription waits for the node's turn does not count.
+   * this method. Time in which the subscription waits for the node's turn or disk does not count.
    */
   measureStall(nowMs: number): number {
     const progress = 2 * this.progress - this.unsettled;
-    if (this.#seen?.progress !== progress || this.hasWork) this.#seen = { progress, atMs: nowMs };
+    const waitsForNode = this.hasWork || (this.isLoading && this.#backlog.size === 0);
+    if (this.#seen?.progress !== progress || waitsForNode) this.#seen = { progress, atMs: nowMs };
     return nowMs - this.#seen.atMs;
+  }
+
+  /** The next call of `measureStall` returns 0. */
+  resetStall(): void {
+    this.#seen = null;
+  }
+
+  /** Whether its next messages are being read from the disk. */
+  get isLoading(): boolean {
+    return this.cursor?.waitsFor === 'disk';
   }
 
   get backlogMessages(): number {
@@ -228,11 +261,12 @@ export class TopicSubscription {
 
   /** Whether messages wait for their delivery. */
   get hasWaiting(): boolean {
-    return this.#backlog.size + this.#returned.size > 0;
+    return this.#backlog.size + this.#returned.size > 0 || (this.cursor !== null && this.cursor.messages > 0);
   }
 
   get hasWork(): boolean {
-    return this.#isLive && this.hasWaiting && this.#window.hasCapacity && this.pulls?.wantsMessage !== false;
+    const hasMessage = this.#backlog.size + this.#returned.size > 0 || this.cursor?.isReady === true;
+    return this.#isLive && hasMessage && this.#window.hasCapacity && this.pulls?.wantsMessage !== false;
   }
 
   /** Delivers the retained messages; null: there is no replay. */
@@ -267,17 +301,27 @@ export class TopicSubscription {
       const message = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
       this.#subtract(message);
       this.#dropped++;
+      (this.#gaps ??= new TopicGaps()).noteDropped(message, which);
       this.#onDrop(message.destination, 'backlog-limit', this.session);
     }
   }
 
-  /** Drops all messages. `isSlow`: the client is disconnected as too slow, so the waiting ones count as missed. */
+  /** The subscriber may have missed messages that were sent before that time: see `TopicGaps.expectFrom`. */
+  expectGap(fromMs: number): void {
+    (this.#gaps ??= new TopicGaps()).expectFrom(fromMs);
+  }
+
+  /** Drops all messages in memory. `isSlow`: the client is disconnected as too slow, so the waiting ones count as missed. */
   end(isSlow: boolean): void {
     this.isGone = true;
-    while (this.hasWaiting) {
+    while (this.#backlog.size + this.#returned.size > 0) {
       const message = this.#returned.shift()?.message ?? this.#backlog.shift()!;
       if (isSlow) this.#onDrop(message.destination, 'disconnected', this.session);
     }
+    // The topics of spooled messages are known only on the disk, so these count under the name of the subscription.
+    const spooled = isSlow ? (this.cursor?.messages ?? 0) : 0;
+    if (spooled > 0) this.#onDrop(splitComposite(this.destination)[0]!, 'disconnected', this.session, spooled);
+    this.#gaps = null;
     this.#delivered = new DeliveredMessages(this.#delivered.nextTag);
     this.#backlogBytes = 0;
     this.#oversized = null;
@@ -295,6 +339,7 @@ export class TopicSubscription {
   publish(message: Message, bytesMax: number): void {
     if (this.#replay !== null && !this.#replay.source.admits(message)) return;
     this.#backlog.push(message);
+    this.#gaps?.noteArrival(message);
     const bytes = memoryBytesOf(message);
     this.#backlogBytes += bytes;
     if (bytes > bytesMax) (this.#oversized ??= []).push(message);
@@ -303,8 +348,11 @@ export class TopicSubscription {
     const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
     for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
       const waiting = this.#backlog.shift()!;
-      if (isReplayed!(waiting)) this.#subtract(waiting);
-      else this.#backlog.push(waiting);
+      if (!isReplayed!(waiting)) this.#backlog.push(waiting);
+      else {
+        this.#subtract(waiting);
+        this.#gaps?.passOn(waiting);
+      }
     }
   }
 
@@ -318,11 +366,13 @@ export class TopicSubscription {
     const { message, count } = delivered;
     if (this.#window.kept !== null) this.#window.endKeep(tag);
     this.#window.remove(messageBytes(message));
+    if (this.cursor?.waitsFor === 'memory') this.cursor.waitsFor = null;
     if (outcome === 'return') return this.#returned.push({ message, count });
     if (outcome === 'rollback') return this.#returned.push({ message, count: count + 1 });
     const comesBack = outcome === 'requeue' || outcome === 'delay';
     if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
       return this.#returned.push({ message, count: count + 1 });
+    this.#gaps?.forget(message);
     if (comesBack || outcome === 'discard' || outcome === 'dead-letter')
       this.#onDrop(message.destination, 'rejected', this.session);
   }
@@ -344,6 +394,7 @@ export class TopicSubscription {
       const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
       if (expiresAtMs !== 0 && expiresAtMs <= now()) {
         this.#onDrop(message.destination, 'time-to-live', this.session);
+        this.#gaps?.passOn(message);
         continue;
       }
       const deliveryCount = returned?.count ?? 1;
@@ -352,7 +403,9 @@ export class TopicSubscription {
       this.pulls?.answer();
       const { session, subscription } = this;
       const redelivered = deliveryCount > 1 || message.isRepeated === true;
-      effects.push({ type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount });
+      const delivery = { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount } as const;
+      const isGap = this.#gaps?.follows(message, returned === undefined) === true;
+      effects.push(isGap ? { ...delivery, isGap } : delivery);
     }
   }
 }

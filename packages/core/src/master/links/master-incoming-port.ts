@@ -5,6 +5,7 @@ import type { IncomingPort, LinkOverflow, ReceivedTransfer } from '../../links/l
 import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../links/received-series.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import { enqueueCommand } from '../../model/commands/encoder.ts';
+import { commandType, commandVersion } from '../../model/commands/format.ts';
 import { receiveMessageCommand } from '../../model/commands/links.ts';
 import { encodeNotedRoute } from '../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../model/features.ts';
@@ -73,6 +74,19 @@ export class MasterIncomingPort implements IncomingPort {
 
   sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
     return this.#admission.sharedRefusals(series, refused);
+  }
+
+  reportGap(host: string, fromMs: number): boolean {
+    const { options, proposer } = this.#context;
+    if (!hasFeature(options, 'linkGaps')) return true;
+    const position = proposer.proposeOne((out) => {
+      out.byte(commandVersion);
+      out.byte(commandType.linkGap);
+      out.text(host);
+      out.number(Math.max(0, Math.floor(fromMs)));
+    });
+    if (position !== null) this.unstored.noteStored(position);
+    return position !== null;
   }
 
   deliverUnstored(message: ForwardedMessage): void {

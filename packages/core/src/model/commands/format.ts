@@ -63,6 +63,8 @@ export const commandType = {
   idHashing: 190,
   /** A time and an age: see `HashedIds.forgetOld`. Needs feature level 11. */
   forgetHashedIds: 191,
+  /** A virtual host and a time: see `IncomingPort.reportGap`. It changes no state. Needs feature level 11. */
+  linkGap: 192,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

@@ -34,6 +34,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.rangeStarts]: 'sequence',
   [commandType.lost]: 'sequence',
   [commandType.relayed]: 'sequence',
+  [commandType.linkGap]: 'sequence',
   [commandType.move]: 'care',
   [commandType.pause]: 'care',
   [commandType.forget]: 'care',

@@ -1,4 +1,4 @@
-import { plainName } from '@lockstep/kernel';
+import { isTopic, plainName } from '@lockstep/kernel';
 import { defaultPriority, splitDeadLetterReason } from '@lockstep/core';
 
 import { matchesBytes } from '../../codec/bytes.ts';
@@ -21,6 +21,8 @@ const CONTENT_LENGTH = Buffer.from('content-length');
 const STREAM_OFFSET = Buffer.from('x-stream-offset');
 /** If a sender sets these headers, the reader of a stream would take them for the broker's. */
 const READER_LINES = [Buffer.from('x-stream-offset:'), Buffer.from('gap:')];
+/** The same for the subscriber of a topic. It gets a sender's `gap` with any other value. */
+const SUBSCRIBER_LINES = [Buffer.from('gap:true\n')];
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
@@ -77,7 +79,7 @@ export function writeMessageFrame(
   writer.headerBlock(deliveryLines(delivery));
   if (isLast) writer.header('lockstep-last-delivery', 'true');
   if (ackTimeoutMs > 0) writer.number('lockstep-ack-timeout', Math.ceil(ackTimeoutMs));
-  if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);
+  if (delivery.offset !== undefined) writer.header(STREAM_OFFSET, messageId);
   if (delivery.isGap === true) writer.header('gap', 'true');
   // A dead letter no longer expires, not even after an operator has returned it to its queue.
   const hasLostExpiry = message.deadLetter !== null || (delivery.redelivered && delivery.expiresAtMs === 0);
@@ -95,8 +97,7 @@ export function writeMessageFrame(
   const sentVersion = versionOf(message.envelope);
   if (message.attributes !== null || schedulePosition !== 0)
     writeCopyOf(writer, delivery, messageId, sentVersion, isBrowser);
-  const block = delivery.isGap === undefined ? message.headerBlock : withoutReaderLines(message.headerBlock);
-  writer.headerBlock(transcodeHeaderBlock(block, sentVersion, version));
+  writer.headerBlock(transcodeHeaderBlock(senderLinesOf(delivery), sentVersion, version));
   writer.end(body);
 }
 
@@ -118,11 +119,16 @@ export function writeRevocation(
   writer.end(Buffer.from(ackValues.join('\n')));
 }
 
-/** Removes the `READER_LINES`, which a program may have copied when it sent a received message on. */
-function withoutReaderLines(block: Uint8Array): Uint8Array {
+/** Returns the sender's headers without the marks that a program may have copied when it sent a received message on. */
+function senderLinesOf({ message: { headerBlock, destination }, offset }: Delivery): Uint8Array {
+  if (offset !== undefined) return withoutLines(headerBlock, READER_LINES);
+  return headerBlock.length > 0 && isTopic(destination) ? withoutLines(headerBlock, SUBSCRIBER_LINES) : headerBlock;
+}
+
+function withoutLines(block: Uint8Array, lines: readonly Uint8Array[]): Uint8Array {
   for (let start = 0, end = 0; start < block.length; start = end) {
     end = block.indexOf(0x0a, start) + 1 || block.length;
-    for (const line of READER_LINES) {
+    for (const line of lines) {
       if (!matchesBytes(block, start, line)) continue;
       block = Buffer.concat([block.subarray(0, start), block.subarray(end)]);
       end = start;

@@ -213,6 +213,7 @@ export class SubscribeHandler {
       ...(parsed.stream && { stream: parsed.stream }),
       ...(mode !== 'auto' && { acknowledges: true }),
       ...(parsed.isWorker && { isWorker: true }),
+      ...(this.#context.restricted !== null && { isRestricted: true }),
       ...(parsed.firstPull !== undefined && { firstPull: parsed.firstPull }),
     };
     const subscription = ++this.#lastNumber;
