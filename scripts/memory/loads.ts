@@ -88,6 +88,25 @@ export const situations: Readonly<Record<string, Load>> = {
       return judge(reader, 1, 250);
     },
   },
+  'slow-subscribers': {
+    async run(stage) {
+      const readers = await stage.subscribe(40, subscribe('/topic/batch', 'ack:client', 'prefetch-count:400'));
+      const lastAcks = new Map<StageClient, string>();
+      for (const reader of readers) reader.onMessage = (ack) => void lastAcks.set(reader, ack);
+      const acknowledge = (reader: StageClient): void => reader.socket.say(frame('ACK', `id:${lastAcks.get(reader)}`));
+      const producing = stage.produce(8000, 100, () => send('/topic/batch', 20_000));
+      // Each reader has another pace, so they spread over the burst, and share few messages.
+      for (let round = 1; readers.some(({ messages, isClosed }) => messages < 8000 && !isClosed); round++) {
+        await pause(10);
+        for (const [i, reader] of readers.entries()) {
+          if (round % (i + 1) !== 0 || !lastAcks.has(reader)) continue;
+          acknowledge(reader);
+          lastAcks.delete(reader);
+        }
+      }
+      return judge(readers, 40, 40 * (await producing));
+    },
+  },
   'large-messages': {
     async run(stage) {
       const workers = await stage.subscribe(8, subscribe('/queue/large', 'ack:client-individual'));

@@ -199,7 +199,7 @@ async function sendAndReceive(library: Library, destination: string): Promise<st
 
 let burst: Promise<number> | null = null;
 
-/** Subscribes to a topic whose messages have the header `n`, and takes a millisecond for each. */
+/** Subscribes to a topic whose messages have the header `n`, and takes a millisecond for each message. */
 export async function subscribeSlowly(url: string, destination: string, count: number): Promise<void> {
   const library = open('stompjs', [url]);
   await library.connected();

@@ -4,6 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { Chromium } from '../browser/chromium.ts';
@@ -11,11 +12,11 @@ import { PageServer } from '../browser/page-server.ts';
 import { NumberedClient } from '../harness/numbered-client.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { until } from '../harness/until.ts';
-import { startJava } from './java.ts';
-import { JmsClient, nextMessage } from './jms-client.ts';
-import { failoverUriOf, openWireUriOf, startJmsCluster } from './jms-cluster.ts';
+import { javaOptionsFor } from './java.ts';
+import { openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 
-const count = 60_000;
+const count = isShortRun ? 3000 : 60_000;
+const batchCount = 120_000;
 const python = `
 import stomp, sys, threading, time
 port, count = map(int, sys.argv[1:])
@@ -25,7 +26,7 @@ class Listener(stomp.ConnectionListener):
     def on_receipt(self, frame): print('subscribed', flush=True)
     def on_disconnected(self): done.set()
     def on_message(self, frame):
-        time.sleep(0.001)
+        time.sleep(60 / count)
         if int(frame.headers['n']) == self.received: self.received += 1
         if self.received == count: done.set()
 listener = Listener()
@@ -38,7 +39,6 @@ print(listener.received, flush=True)
 `;
 
 t.setTimeout(0);
-const java = startJava(t, '6');
 const cluster = await startJmsCluster({ nodes: 3 });
 const [server, chromium] = [await PageServer.start(), await Chromium.start()];
 t.teardown(async () => {
@@ -52,25 +52,24 @@ const nodes = [master, cluster.nodes.find((node) => node !== master)!];
 /** Each subscriber resolves with a function that returns how many messages it has got in order. */
 type Subscriber = (node: ProcessNode) => Promise<() => Promise<number>>;
 
-const subscribeWithJms: Subscriber = async (node) => {
-  const client = await JmsClient.connect(java, failoverUriOf([openWireUriOf(node)]));
-  const consumer = await (await client.session()).consumer('topic://burst');
-  return async () => {
-    let received = 0;
-    while (received < count && (await (await nextMessage(consumer)).getStringProperty('n')) === `${received}`)
-      received++;
-    return received;
-  };
-};
-
-const subscribeWithPython: Subscriber = async ({ stompPort }) => {
-  const args = ['-c', python, `${stompPort}`, `${count}`];
-  const program = spawn('/usr/bin/python3', args, { stdio: ['ignore', 'pipe', 'inherit'] });
+/** Resolves with the program's first line. Its second line is a number. */
+async function start(command: string, args: readonly string[]): ReturnType<Subscriber> {
+  const program = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   t.teardown(() => void program.kill());
   const lines = createInterface({ input: program.stdout })[Symbol.asyncIterator]();
   await lines.next();
   return async () => Number((await lines.next()).value);
-};
+}
+
+function startJms(node: ProcessNode, ...args: readonly (string | number)[]): ReturnType<Subscriber> {
+  const source = join(import.meta.dirname, '../../jms/Burst.java');
+  return start('java', [...javaOptionsFor('6'), source, openWireUriOf(node), ...args.map(String)]);
+}
+
+const subscribeWithJms: Subscriber = (node) => startJms(node, 'burst', count, 60_000 / count);
+
+const subscribeWithPython: Subscriber = ({ stompPort }) =>
+  start('/usr/bin/python3', ['-c', python, `${stompPort}`, `${count}`]);
 
 const subscribeWithBrowser: Subscriber = async ({ wsPort }) => {
   const page = await chromium.open(`http://127.0.0.1:${server.port}/`);
@@ -95,7 +94,7 @@ t.test('JMS, stomp.py and a browser get the whole burst, at the master and at a 
   const reading = Promise.all(readers.map(async (read) => read()));
   const producer = await NumberedClient.open(cluster, master, 'stream');
   t.teardown(() => void producer.socket.destroy());
-  await producer.produce('/topic/burst', count, 1000);
+  await producer.produce('/topic/burst', count, 60_000_000 / count);
   t.same(
     await reading,
     Array.from(readers, () => count),
@@ -107,17 +106,12 @@ t.test('JMS, stomp.py and a browser get the whole burst, at the master and at a 
 });
 
 t.test('all messages of a large JMS transaction arrive', async (t) => {
-  const uri = failoverUriOf([openWireUriOf(nodes[1]!)]);
   const subscriber = await NumberedClient.open(cluster, master, 'stream');
   t.teardown(() => void subscriber.socket.destroy());
   await subscriber.ask('SUBSCRIBE\nid:1\ndestination:/topic/batch');
-  const consumer = await (await (await JmsClient.connect(java, uri)).session()).consumer('topic://batch');
-  const session = await (await JmsClient.connect(java, uri)).session('transacted');
-  const [topic, message] = [await session.destination('topic://batch'), await session.jms.createTextMessage('x')];
-  await message.setObjectProperty('n', 0);
-  for (let i = 0; i < 2 * count; i++) await session.producer.send(topic, message, 2, 4, 0);
-  await session.jms.commit();
-  for (let i = 0; i < 2 * count; i++) await nextMessage(consumer);
-  await until('all messages', () => subscriber.numbers.length === 2 * count || subscriber.isClosed);
-  t.same([subscriber.numbers.length, subscriber.errors], [2 * count, []]);
+  const read = await startJms(nodes[1]!, 'batch', batchCount, 0);
+  await startJms(nodes[1]!, 'batch', batchCount, 'send');
+  t.equal(await read(), batchCount);
+  await until('all messages', () => subscriber.numbers.length === batchCount || subscriber.isClosed);
+  t.same([subscriber.numbers.length, subscriber.errors], [batchCount, []]);
 });
