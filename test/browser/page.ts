@@ -207,12 +207,13 @@ export async function subscribeSlowly(url: string, destination: string, count: n
   let finish: (received: number) => void = () => {};
   burst = Promise.race([new Promise<number>((resolve) => (finish = resolve)), library.lost]);
   const take = (message: IMessage): void => {
-    // oxlint-disable-next-line no-restricted-globals -- imitates work
     for (const endMs = performance.now() + 1; performance.now() < endMs;);
     message.ack();
     if (Number(message.headers['n']) !== received || ++received === count) finish(received);
   };
-  await receipted(library.client, (headers) => library.subscribe(destination, { ...headers, ack: 'client' }, take));
+  await receipted(library.client, (headers) =>
+    library.subscribe(destination, Object.assign(headers, { ack: 'client' }), take),
+  );
 }
 
 /** Resolves with the number of messages that `subscribeSlowly` has got in order. */

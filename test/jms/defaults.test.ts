@@ -41,6 +41,17 @@ t.test('a transaction receives more bytes than a window holds', async (t) => {
   t.equal(await depthAt(cluster, 'large'), 0);
 });
 
+t.test('the transactions of one connection do not share limits.transactionBytes', async (t) => {
+  const { client } = await openSession();
+  const sessions = await Promise.all(Array.from({ length: 8 }, async () => client.session('transacted')));
+  const message = await sessions[0]!.jms.createTextMessage('x'.repeat(5 * 2 ** 20));
+  for (const session of sessions) await session.send('shared', message);
+  for (const session of sessions) await session.jms.commit();
+  for (let i = 0; i < 7; i++) await sessions[0]!.send('shared', message);
+  t.match(await outcomeOfCall(sessions[0]!.jms.commit()), /limits\.transactionBytes/);
+  t.equal(await depthAt(cluster, 'shared'), 8);
+});
+
 t.test('a transaction receives more messages than its prefetch, also after a rollback', async (t) => {
   await sendMany(await openSession(), 'many', 30, 1);
   for (const prefetch of [1, 3]) {
@@ -73,6 +84,17 @@ t.test('a slow subscriber gets a burst that exceeds its memory', async (t) => {
   await sendMany(await openSession(), 'topic://burst', 24, 1_000_000);
   for (let i = 0; i < 24; i++) await nextMessage(consumer);
   t.strictSame(subscriber.client.heard, []);
+  await subscriber.client.close();
+});
+
+t.test('the message behind dropped ones has the property gap', async (t) => {
+  const options = { 'prefetchPolicy.topicPrefetch': 1, 'prefetchPolicy.maximumPendingMessageLimit': 1 };
+  const subscriber = await openSession('auto', { options });
+  const consumer = await subscriber.consumer('topic://newest');
+  await sendMany(await openSession(), 'topic://newest', 5, 1);
+  const gaps = [];
+  for (let i = 0; i < 2; i++) gaps.push(await (await nextMessage(consumer)).getBooleanProperty('gap'));
+  t.strictSame(gaps, [false, true]);
   await subscriber.client.close();
 });
 

@@ -19,6 +19,7 @@ export interface JavaMessage {
   setJMSCorrelationID(id: string): Promise<void>;
   setJMSType(type: string): Promise<void>;
   getStringProperty(name: string): Promise<string | null>;
+  getBooleanProperty(name: string): Promise<boolean>;
   setObjectProperty(name: string, value: JavaValue): Promise<void>;
   /** Each of the remaining methods belongs to one kind of message. */
   getText(): Promise<string>;
@@ -36,6 +37,8 @@ export interface JavaConsumer {
   receive(timeoutMs: number): Promise<JavaMessage | null>;
   receiveNoWait(): Promise<JavaMessage | null>;
   setMessageListener(listener: (message: JavaMessage) => void): Promise<void>;
+  /** The number of messages in its buffer. */
+  getMessageSize(): Promise<number>;
   close(): Promise<void>;
 }
 
@@ -78,6 +81,9 @@ export interface JavaConnection {
   /** True also for a temporary destination of which the client has not heard. */
   isDeleted(destination: JavaDestination): Promise<boolean>;
   getTransport(): Promise<{ getRemoteAddress(): Promise<string | null> }>;
+  /** ActiveMQ's resource adapter calls these two when it hands a pooled connection to another user. */
+  doCleanup(logsOut: boolean): Promise<void>;
+  changeUserInfo(user: string, password: string): Promise<void>;
   start(): Promise<void>;
   close(): Promise<void>;
 }

@@ -11,6 +11,7 @@ const durableNames: ReadonlySet<string> = new Set([
 
 /** Whether the `destination` of a MESSAGE is a topic or an exchange. */
 export function isTopicAddress(destination: string): boolean {
+  // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
   return /^\/(?:(?:remote-)?(?:temp-)?topic|exchange)\//.test(destination);
 }
 

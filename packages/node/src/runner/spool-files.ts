@@ -138,18 +138,20 @@ export class SpoolFiles implements SpoolPort {
   /** A failure costs only the subscribers concerned their connections, so it is logged, and `done` gets null. */
   #run<T>(verb: string, operation: Promise<T | null>, done: (result: T | null) => void): Promise<void> {
     const { logger, wake } = this.#parts;
-    const running: Promise<void> = operation
-      .catch((error: unknown) => {
+    const finish = async (): Promise<void> => {
+      let result: T | null = null;
+      try {
+        result = await operation;
+      } catch (error) {
         logger.warn(`cannot ${verb} a file with messages for slow subscribers`, { error: String(error) });
         // Somebody may have deleted the folder.
         this.#hasDirectory = false;
-        return null;
-      })
-      .then((result) => {
-        this.#running.delete(running);
-        done(result);
-        wake();
-      });
+      }
+      this.#running.delete(running);
+      done(result);
+      wake();
+    };
+    const running = finish();
     this.#running.add(running);
     return running;
   }
