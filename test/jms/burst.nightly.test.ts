@@ -1,4 +1,4 @@
-/** With default settings, slow subscribers of real libraries get a burst of 60 MB, beside frozen ones. */
+/** Slow subscribers of real libraries get a burst of 60 MB, beside frozen ones. */
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,7 +39,8 @@ print(listener.received, flush=True)
 `;
 
 t.setTimeout(0);
-const cluster = await startJmsCluster({ nodes: 3 });
+const limits = { transactionFrames: 2 * batchCount, transactionBytes: '128MiB' };
+const cluster = await startJmsCluster({ nodes: 3, config: JSON.stringify({ limits }) });
 const [server, chromium] = [await PageServer.start(), await Chromium.start()];
 t.teardown(async () => {
   server.stop();

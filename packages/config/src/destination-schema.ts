@@ -142,7 +142,7 @@ export const duplicatesKey = sectionKey(
   {
     ids: wholeNumberKey(
       'no detection',
-      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Default: the last 100,000, and all ids of the last minute: see docs/reference/capacity.md#duplicate-ids.',
+      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Default: the last 100,000, and all ids of the last minute: see docs/operate/failover.md#repeated-sends.',
     ).optional(),
     age: durationKey('1s', 'How long the broker remembers an id. The time of an outage does not count.').prefault(
       defaultBrokerOptions.duplicateAgeMs,
