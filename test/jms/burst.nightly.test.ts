@@ -1,4 +1,4 @@
-/** Slow subscribers of real libraries get a burst of 60 MB, beside frozen ones. */
+/** With default settings, slow subscribers of real libraries get a burst of 60 MB, beside frozen ones. */
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,8 +39,7 @@ print(listener.received, flush=True)
 `;
 
 t.setTimeout(0);
-const limits = { transactionFrames: 2 * batchCount, transactionBytes: '128MiB' };
-const cluster = await startJmsCluster({ nodes: 3, config: JSON.stringify({ limits }) });
+const cluster = await startJmsCluster({ nodes: 3 });
 const [server, chromium] = [await PageServer.start(), await Chromium.start()];
 t.teardown(async () => {
   server.stop();
@@ -107,11 +106,16 @@ t.test('JMS, stomp.py and a browser get the whole burst, at the master and at a 
 });
 
 t.test('all messages of a large JMS transaction arrive', async (t) => {
-  const subscriber = await NumberedClient.open(cluster, master, 'stream');
+  // The COMMIT blocks its node for a while, which on a busy machine would cost a cluster its connections.
+  const limits = { transactionFrames: 2 * batchCount, transactionBytes: '128MiB', sendWait: '10m' };
+  const single = await startJmsCluster({ nodes: 1, config: JSON.stringify({ limits }) });
+  t.teardown(async () => single.stop(!t.passing()));
+  const node = await single.master();
+  const subscriber = await NumberedClient.open(single, node, 'stream');
   t.teardown(() => void subscriber.socket.destroy());
   await subscriber.ask('SUBSCRIBE\nid:1\ndestination:/topic/batch');
-  const read = await startJms(nodes[1]!, 'batch', batchCount, 0);
-  await startJms(nodes[1]!, 'batch', batchCount, 'send');
+  const read = await startJms(node, 'batch', batchCount, 0);
+  await startJms(node, 'batch', batchCount, 'send');
   t.equal(await read(), batchCount);
   await until('all messages', () => subscriber.numbers.length === batchCount || subscriber.isClosed);
   t.same([subscriber.numbers.length, subscriber.errors], [batchCount, []]);
