@@ -20,18 +20,23 @@ export const hashedIdsPerSection = 400;
 const stored = new DataView(new ArrayBuffer(4 * storedWords * hashedIdsPerSection));
 const readHash = new Int32Array(hashWords);
 
-const bucketsMin = 16 * 1024;
+// A bucket is two words. The first is the number of its newest id, less `IdIndex.first`, plus 1; 0: it has none.
+/**
+ * A Bloom filter of the bucket's ids. Nearly all searches are for new ids, and each id of a chain would cost them a miss
+ * of the processor's cache.
+ */
+const filterField = 1;
+const bucketWords = 2;
+
+const bucketsMin = 8 * 1024;
 /** A bucket has at most this many ids on average. */
-const loadMax = 1.5;
-/** A new index has at least this many buckets for each id that is kept when it begins. */
-const bucketsPerId = 2;
+const loadMax = 3;
 /** A bucket holds a number of 32 bits. */
 const idsPerIndexMax = 2 ** 31 - 1;
 
 /** The hash table for the ids from number `first` on, up to the first id of the next index. */
 interface IdIndex {
   readonly first: number;
-  /** For each bucket, the number of its newest id, less `first`, plus 1; 0: it has none. */
   readonly buckets: Int32Array;
 }
 
@@ -58,7 +63,7 @@ export class HashedIds {
   #oldest = 0;
   #next = 0;
   /** The last one gets the new ids. */
-  readonly #indexes: IdIndex[] = [{ first: 0, buckets: new Int32Array(bucketsMin) }];
+  readonly #indexes: IdIndex[] = [{ first: 0, buckets: new Int32Array(bucketWords * bucketsMin) }];
 
   get length(): number {
     return this.#next - this.#oldest;
@@ -71,18 +76,23 @@ export class HashedIds {
 
   /** Returns the time of the id's latest use; NaN: it is unknown. `nearMs`: a time within 24 days of the result. */
   timestampOf(hash: Int32Array, nearMs: number): number {
+    const bits = filterBitsOf(hash[1]!);
     for (let i = this.#indexes.length - 1; i >= 0; i--) {
       const { first, buckets } = this.#indexes[i]!;
-      const newest = buckets[hash[0]! & (buckets.length - 1)]!;
-      let number = newest === 0 ? -1 : first + newest - 1;
-      while (number >= this.#oldest) {
+      const bucket = bucketOf(hash, buckets);
+      if ((buckets[bucket + filterField]! & bits) !== bits) continue;
+      let liveBits = 0;
+      for (let number = first + buckets[bucket]! - 1; number >= this.#oldest;) {
         const offset = (number - this.#base) | 0;
         const chunk = this.#chunks[(offset / chunkLength) | 0]!;
         const at = (offset % chunkLength) * fieldCount;
         if (hasHash(chunk, at, hash)) return nearMs + ((chunk[at + timeField]! - nearMs) | 0);
+        liveBits |= filterBitsOf(chunk[at + 1]!);
         const distance = chunk[at + olderField]!;
         number = distance === 0 ? -1 : number - distance;
       }
+      // The filter loses the bits of forgotten ids.
+      buckets[bucket + filterField] = liveBits;
     }
     return NaN;
   }
@@ -93,13 +103,14 @@ export class HashedIds {
     if (offset === this.#chunks.length * chunkLength) this.#chunks.push(new Int32Array(chunkLength * fieldCount));
     const chunk = this.#chunks[this.#chunks.length - 1]!;
     const at = (offset % chunkLength) * fieldCount;
-    const bucket = hash[0]! & (buckets.length - 1);
+    const bucket = bucketOf(hash, buckets);
     const own = ++this.#next - first;
     const older = buckets[bucket]!;
     for (let i = 0; i < hashWords; i++) chunk[at + i] = hash[i]!;
     chunk[at + timeField] = timestampMs;
     chunk[at + olderField] = older === 0 ? 0 : own - older;
     buckets[bucket] = own;
+    buckets[bucket + filterField]! |= filterBitsOf(hash[1]!);
   }
 
   /** Forgets the oldest ids, up to the first one that was used within `keptMs` of `atMs`. */
@@ -115,7 +126,7 @@ export class HashedIds {
     while (this.#indexes.length > 1 && this.#indexes[1]!.first <= this.#oldest) this.#indexes.shift();
     // The rate has fallen, so a smaller table takes over.
     const { buckets } = this.#indexes.at(-1)!;
-    if (buckets.length > 8 * bucketsPerId * Math.max(bucketsMin, this.length)) this.#beginIndex();
+    if (buckets.length / bucketWords > 8 * Math.max(bucketsMin, this.length)) this.#beginIndex();
   }
 
   capture(): CapturedHashedIds {
@@ -135,17 +146,28 @@ export class HashedIds {
   #openIndex(): IdIndex {
     const index = this.#indexes[this.#indexes.length - 1]!;
     const added = this.#next - index.first;
-    const hasRoom = Math.min(added, this.length) < loadMax * index.buckets.length && added < idsPerIndexMax;
+    const idsMax = (loadMax * index.buckets.length) / bucketWords;
+    const hasRoom = Math.min(added, this.length) < idsMax && added < idsPerIndexMax;
     return hasRoom ? index : this.#beginIndex();
   }
 
   #beginIndex(): IdIndex {
     let count = bucketsMin;
-    while (count < bucketsPerId * this.length) count *= 2;
-    const index = { first: this.#next, buckets: new Int32Array(count) };
+    while (count < this.length) count *= 2;
+    const index = { first: this.#next, buckets: new Int32Array(bucketWords * count) };
     this.#indexes.push(index);
     return index;
   }
+}
+
+/** Returns the index of the bucket's first word. */
+function bucketOf(hash: Int32Array, buckets: Int32Array): number {
+  return (hash[0]! << 1) & (buckets.length - 1);
+}
+
+/** `word`: the second word of a hash. A shift uses only the lowest five bits of its count. */
+function filterBitsOf(word: number): number {
+  return (1 << word) | (1 << (word >>> 5));
 }
 
 function hasHash(chunk: Int32Array, at: number, hash: Int32Array): boolean {
