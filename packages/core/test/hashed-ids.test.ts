@@ -89,9 +89,12 @@ t.test('producers wait, so that the hashes fit into their memory, and other host
   const { edge } = bench.broker;
   const mustWait = (name: string): boolean => edge.hasQueueLimits && edge.sendStatusOf(name)?.isFull === true;
   let [sent, most, pause, longestPause] = [0, 0, 0, 0];
+  const sendUntilSlowed = (): void => {
+    while (!mustWait(queue) && sent < 10 * countMax) sendIds(bench, sent, (sent += 10));
+  };
   for (let second = 0; second < 189; second++) {
     const before = sent;
-    while (!mustWait(queue)) sendIds(bench, sent, (sent += 10));
+    sendUntilSlowed();
     pause = sent === before ? pause + 1 : 0;
     [most, longestPause] = [Math.max(most, countHashes(bench)), Math.max(longestPause, pause)];
     bench.pass(1000);
@@ -99,7 +102,7 @@ t.test('producers wait, so that the hashes fit into their memory, and other host
   t.ok(most <= countMax + 10, `at most ${most} hashes`);
   t.ok(sent >= 2.9 * countMax, `${sent} ids in three windows`);
   t.ok(longestPause < 20, `a pause of ${longestPause} s`);
-  while (!mustWait(queue)) sendIds(bench, sent, (sent += 10));
+  sendUntilSlowed();
   t.same([mustWait('/queue@shop/q'), edge.listSlowedHosts()], [false, [{ host: '/', idsPerSecond: 20 }]]);
   bench.pass(70_000);
   t.same([mustWait(queue), edge.listSlowedHosts()], [false, []]);

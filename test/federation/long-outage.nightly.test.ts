@@ -1,0 +1,43 @@
+/** Lockstep's client sees the gap that a link leaves when it is down for longer than a minute. */
+// oxlint-disable-next-line no-restricted-imports -- the duration of the outage is the subject
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { connect } from '@lockstep/client';
+import t from 'tap';
+
+import { until } from '../harness/until.ts';
+import { Network } from './network.ts';
+
+const topic = '/topic/prices';
+
+t.setTimeout(0);
+
+t.test('the first message behind the outage has a gap', async (t) => {
+  const network = await Network.start([{ name: 'hub' }, { name: 'branch', links: ['hub'] }]);
+  const producer = await connect(network.broker('hub').failoverUri);
+  const subscriber = await connect(network.broker('branch').failoverUri);
+  const seen: string[] = [];
+  const messages = await subscriber.subscribe(topic, { ack: 'auto' });
+  const reading = (async () => {
+    for await (const message of messages) seen.push(`${message.text()}${message.gap ? ' after a gap' : ''}`);
+  })();
+  t.teardown(async () => {
+    await Promise.all([producer.close(), subscriber.close(), reading]);
+    await network.stop(!t.passing());
+  });
+  const sendUntilSeen = (body: string): Promise<unknown> =>
+    until(`the message ${body}`, async () => {
+      await producer.send(topic, body);
+      return seen.includes(body);
+    });
+  await sendUntilSeen('before');
+
+  const line = network.linkProxies.get('branch>hub')!;
+  line.cut();
+  await producer.send(topic, 'kept');
+  await sleep(70_000);
+  await producer.send(topic, 'lost');
+  line.heal();
+  await sendUntilSeen('later');
+  t.same([...new Set(seen)], ['before', 'kept', 'later after a gap', 'later']);
+});
