@@ -1,7 +1,4 @@
 /** Lockstep's client sees the gap that a link leaves when it is down for longer than a minute. */
-// oxlint-disable-next-line no-restricted-imports -- the duration of the outage is the subject
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { connect } from '@lockstep/client';
 import t from 'tap';
 
@@ -35,7 +32,8 @@ t.test('the first message behind the outage has a gap', async (t) => {
   const line = network.linkProxies.get('branch>hub')!;
   line.cut();
   await producer.send(topic, 'kept');
-  await sleep(70_000);
+  // oxlint-disable-next-line no-restricted-globals -- the duration of the outage is the subject
+  await new Promise((resolve) => setTimeout(resolve, 70_000));
   await producer.send(topic, 'lost');
   line.heal();
   await sendUntilSeen('later');
