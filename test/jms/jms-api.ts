@@ -19,6 +19,7 @@ export interface JavaMessage {
   setJMSCorrelationID(id: string): Promise<void>;
   setJMSType(type: string): Promise<void>;
   getStringProperty(name: string): Promise<string | null>;
+  getBooleanProperty(name: string): Promise<boolean>;
   setObjectProperty(name: string, value: JavaValue): Promise<void>;
   /** Each of the remaining methods belongs to one kind of message. */
   getText(): Promise<string>;

@@ -146,6 +146,10 @@ export const featureLevels = {
   pausedLinks: 11,
   /** An import can mark a message as redelivered without a counted delivery. */
   importedMarks: 11,
+  /** The state keeps the hashes of duplicate ids that newer ones have displaced. */
+  hashedIds: 11,
+  /** The log tells the subscribers of topics that they may have missed messages of a linked broker. */
+  linkGaps: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

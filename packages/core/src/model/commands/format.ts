@@ -61,6 +61,12 @@ export const commandType = {
   forgetIds: 160,
   /** An operator pauses or resumes a link. Needs feature level 11. */
   pauseLink: 170,
+  /** The `IdHashing`; without fields, displaced duplicate ids are not kept. Needs feature level 11. */
+  idHashing: 190,
+  /** A time and an age: see `HashedIds.forgetOld`. Needs feature level 11. */
+  forgetHashedIds: 191,
+  /** A virtual host and a time: see `IncomingPort.reportGap`. It changes no state. Needs feature level 11. */
+  linkGap: 192,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */
