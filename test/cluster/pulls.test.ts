@@ -75,6 +75,22 @@ t.test('the queues of a pattern or a list take turns, also if one has another co
   t.equal(await pullAll('/queue/tenant.c,/queue/tenant.a', ...Array<StompClient>(4).fill(client)), 'caca');
 });
 
+t.test('a puller that asks for nothing takes no group from a worker', async (t) => {
+  const [worker, puller] = [await connectToHost(slave, 'ann', 'shop'), await connectToHost(other, 'ann', 'shop')];
+  const workOnEachGroup = async (): Promise<void> => {
+    const done = worker.bodies.length;
+    for (const group of 'wxyz')
+      await worker.confirm('SEND', { destination: '/queue/groups', JMSXGroupID: group }, group);
+    for (let i = 1; i <= 4; i++)
+      await worker.confirm('ACK', { id: (await nthMessage(worker, done + i)).headers['ack']! });
+  };
+  await worker.subscribe('/queue/groups', { ...manual, 'prefetch-count': 1 });
+  await workOnEachGroup();
+  await puller.subscribe('/queue/groups', { ...manual, 'lockstep-pull': 'none' });
+  await workOnEachGroup();
+  t.equal(worker.bodies.join(''), 'wxyzwxyz');
+});
+
 t.test('a message that is hidden from its user answers no pull', async (t) => {
   const [producer, reader] = [await connectToHost(other, 'dee', '/'), await connectToHost(slave, 'eve', '/')];
   t.equal(await pull(reader, '/topic/*.x'), 'empty');
