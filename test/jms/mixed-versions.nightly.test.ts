@@ -1,6 +1,7 @@
 /** JMS clients fail over between nodes of this version and of 0.10.0, which cannot close an earlier connection. */
 import t from 'tap';
 
+import { ReceiptClient } from '../harness/receipt-client.ts';
 import { buildReleased } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { startJava } from './java.ts';
@@ -45,4 +46,15 @@ t.test('a new node marks a dead letter that was seen, whichever version the mast
     t.equal((await describeMessage(java, await nextMessage(consumer))).headers['RedeliveryCounter'], counter);
     await consumer.close();
   }
+});
+
+t.test('a responder without advisories gets a request at a new node, and replies at an old one', async (t) => {
+  const requester = await ReceiptClient.accepted(current.stompPort);
+  const options = { watchTopicAdvisories: false };
+  const responder = await (await JmsClient.connect(java, openWireUriOf(current), { options })).session();
+  const pooled = await (await JmsClient.connect(java, openWireUriOf(old), { options })).session();
+  await requester.confirm('SEND', { destination: '/queue/requests', 'reply-to': '/temp-queue/replies' }, 'request');
+  await pooled.send(await (await nextMessage(await responder.consumer('requests'))).getJMSReplyTo(), 'reply');
+  const reply = await requester.raw.frameWhere('the reply', ({ command }) => command === 'MESSAGE');
+  t.equal(reply.body.toString(), 'reply');
 });

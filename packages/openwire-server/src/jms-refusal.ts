@@ -25,7 +25,7 @@ const unsupportedTexts = {
   network:
     'network connectors from ActiveMQ. Give ActiveMQ a STOMP connector, and add a link to it in the settings of Lockstep.',
   version:
-    "OpenWire before version 12, as ActiveMQ's C++ and .NET clients speak it. Use their STOMP transport, or a Java client from 5.12 on.",
+    "OpenWire before version 12, as ActiveMQ's C++ and .NET clients speak it. Use their STOMP transport, or a Java client from 5.14 on.",
   deletion: 'deleting a queue or topic through OpenWire. Use the command `lockstep delete`, or the admin API.',
 } as const;
 

@@ -69,6 +69,7 @@ export class TranslationBench {
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
       findObstacle: () => obstacle,
+      hasPlainReplyAddresses: () => true,
       adviceFor: (protocol) => `advice for ${protocol}`,
     });
     this.startSession();

@@ -193,6 +193,7 @@ t.test("the application sees the sender's id, and the client's duplicate check o
   ];
   const pairs = [first, again, afterFailOver].map((id) => `${id.producerId!.connectionId} ${id.producerSequence}`);
   t.equal(new Set(pairs).size, 3);
+  t.equal(later.toWire('8', undefined, 2 ** 50).producerSequence, 2, 'old clients cut the number to 32 bits');
   const wire = overTheWire(jmsMessage({ messageId: first })).messageId!;
   t.same([ids.sequenceOf(wire), later.sequenceOf(wire)], [1, null]);
 });

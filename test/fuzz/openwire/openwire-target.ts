@@ -53,6 +53,7 @@ class OpenWireRun {
       ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
       serving: () => served,
       findObstacle: () => null,
+      hasPlainReplyAddresses: () => true,
       adviceFor: () => '',
     });
     const served: StompConnection = new StompConnection(translated, this.#broker, {

@@ -150,6 +150,8 @@ export const featureLevels = {
   hashedIds: 11,
   /** The log tells the subscribers of topics that they may have missed messages of a linked broker. */
   linkGaps: 11,
+  /** JMS clients can name a temporary destination as an ordinary queue or topic. */
+  plainReplyAddresses: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -52,7 +52,7 @@ export class JmsReconnects {
             this.#add(key, login);
             answer(admission);
           };
-          if (client!.isReconnect) void this.#closeEverywhere(key).then(admit);
+          if (client!.isReconnect && !isCancelled) void this.#closeEverywhere(key).then(admit);
           else admit();
         });
         return () => {

@@ -63,6 +63,7 @@ export class OpenWireClients {
     const { budget, heartBeatTimers, runner } = this.#parts;
     return new OpenWireConnection(connection, {
       ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
+      hasPlainReplyAddresses: () => runner.hasFeature('plainReplyAddresses'),
       findObstacle: () =>
         runner.hasFeature('rollbacks')
           ? null

@@ -27,6 +27,8 @@ export interface OpenWireOptions {
   readonly serving: () => ServingConnection;
   /** Why the broker cannot serve JMS clients now; null: it can. */
   readonly findObstacle: () => string | null;
+  /** Whether every node knows the temporary destinations that clients name as ordinary queues and topics. */
+  readonly hasPlainReplyAddresses: () => boolean;
   /** Says where a client of that protocol must connect, for the log. */
   readonly adviceFor: (protocol: 'stomp' | 'websocket' | 'tls') => string;
 }

@@ -241,7 +241,7 @@ export class OpenWireTranslator {
   }
 
   #open(login: Structure<'ConnectionInfo'>, connected: Frame): void {
-    const { limits, clock, budget, serving, findObstacle } = this.#options;
+    const { limits, clock, budget, serving, findObstacle, hasPlainReplyAddresses } = this.#options;
     const obstacle = findObstacle();
     if (obstacle !== null) return this.#refuseClient(new JmsRefusal('unsupported', obstacle), login);
     const { stomp, client } = this;
@@ -256,7 +256,7 @@ export class OpenWireTranslator {
       onFailed,
     });
     const context = {
-      ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted },
+      ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted, hasPlainReplyAddresses },
       ids: new WireMessageIds(connected.header('session') ?? '', isFaultTolerant),
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),

@@ -4,7 +4,7 @@
  * - The application sees a text as JMSMessageID: the sender's id, which the header `jms-id` keeps.
  * - The client's library compares a producer and a sequence number. With `failover:`, it rejects a pair that it has had
  *   before, whether or not its application has seen the message. So each delivery gets a pair that no other has: the id
- *   of the STOMP session, and the number of the delivery (ADR 0075).
+ *   of the STOMP session, and a counter (ADR 0075).
  *
  * A client without `failover:` rejects nothing. It gets the sender's own pair, so that a received message `equals` the
  * one that was sent.
@@ -18,6 +18,8 @@ const senderId = /^(ID:.+):([1-9]\d{0,14}):([1-9]\d{0,14}):([1-9]\d{0,14})$/;
 export class WireMessageIds {
   readonly #producerId: Draft<'ProducerId'>;
   readonly #isFaultTolerant: boolean;
+  /** It begins at 1, unlike the number of a delivery, because the client 5.14.0 cuts it to 32 bits. */
+  #producerSequence = 1;
 
   /** `session`: the id of the STOMP session, which differs from all others, also after a start with an empty disk. */
   constructor(session: string, isFaultTolerant: boolean) {
@@ -42,7 +44,7 @@ export class WireMessageIds {
       kind: 'MessageId',
       text: jmsId ?? `ID:${messageId}`,
       producerId: this.#producerId,
-      producerSequence: brokerSequence,
+      producerSequence: this.#producerSequence++,
       brokerSequence,
     };
   }
