@@ -18,6 +18,7 @@ export interface JavaMessage {
   setJMSReplyTo(destination: JavaDestination): Promise<void>;
   setJMSCorrelationID(id: string): Promise<void>;
   setJMSType(type: string): Promise<void>;
+  getStringProperty(name: string): Promise<string | null>;
   setObjectProperty(name: string, value: JavaValue): Promise<void>;
   /** Each of the remaining methods belongs to one kind of message. */
   getText(): Promise<string>;
@@ -78,7 +79,7 @@ export interface JavaConnection {
   destroyDestination(destination: JavaDestination): Promise<void>;
   /** True also for a temporary destination of which the client has not heard. */
   isDeleted(destination: JavaDestination): Promise<boolean>;
-  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null> }>;
+  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null>; stop(): Promise<void> }>;
   /** ActiveMQ's resource adapter calls these two when it hands a pooled connection to another user. */
   doCleanup(logsOut: boolean): Promise<void>;
   changeUserInfo(user: string, password: string): Promise<void>;

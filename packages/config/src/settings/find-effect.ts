@@ -10,7 +10,7 @@ import {
   unqualifiedQueueOf,
 } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
-import { DestinationPolicies, queuePages } from '@lockstep/node';
+import { DestinationPolicies, lossOf, queuePages } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
 import { findWithOtherRules, HostPermissions } from '@lockstep/security';
 
@@ -18,7 +18,7 @@ import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { findUnusedInStream } from '../unused-policy-keys.ts';
 import { findStrandedSubscriptions } from './access-warnings.ts';
-import type { AccessChange, SettingsEffect } from './answers.ts';
+import type { AccessChange, ChangeLoss, SettingsEffect } from './answers.ts';
 import { entriesOf } from './differences.ts';
 import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
 import { findPermissionSideEffects } from './permission-side-effects.ts';
@@ -59,6 +59,7 @@ export async function findEffect(
   [before, after]: readonly [Compared, Compared],
 ): Promise<{
   readonly effect: SettingsEffect;
+  readonly loss: ChangeLoss;
   readonly missing: readonly string[];
   readonly flows: readonly string[];
 }> {
@@ -110,7 +111,7 @@ export async function findEffect(
     ? await runInTurns(clock, findStrandedSubscriptions(names, ownerOf, [before.security, after.security]))
     : [];
   const unused = isPolicyChange ? await runInTurns(clock, findUnusedByStreams(all, before, after)) : [];
-  return { effect, missing, flows: [...flows, ...stranded, ...unused] };
+  return { effect, loss: lossOf(found.losses), missing, flows: [...flows, ...stranded, ...unused] };
 }
 
 /**

@@ -138,6 +138,12 @@ export const featureLevels = {
   /** A settlement can have the outcome `rollback`. */
   rollbacks: 10,
 
+  /** The settings have `populateJMSXUserID`. */
+  populatedUserIds: 11,
+  /** Policies have `deadLetterNonPersistent` and `deadLetterOnLoss`. */
+  deadLetterConditions: 11,
+  /** The state has the links that operators have paused. */
+  pausedLinks: 11,
   /** An import can mark a message as redelivered without a counted delivery. */
   importedMarks: 11,
 } as const;

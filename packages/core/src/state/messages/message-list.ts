@@ -7,6 +7,7 @@ import {
   nonPersistentFlag,
   persistentFlag,
   removedSlot,
+  returnedDeadFlag,
   returnedFlag,
   sharedFlag,
   withDeliveries,
@@ -199,7 +200,7 @@ export class MessageList {
     return (this.#chunk.counts[this.#slot]! & persistentFlag) !== 0;
   }
 
-  /** True if the message is dropped where others become dead letters. */
+  /** True if the sender has explicitly declined persistence: see `dropsNonPersistent`. */
   get isNonPersistent(): boolean {
     return (this.#chunk.counts[this.#slot]! & nonPersistentFlag) !== 0;
   }
@@ -329,8 +330,8 @@ export class MessageList {
 
   /** Marks the message as delivered, whether or not the delivery is ever counted. */
   setReturned(): void {
-    if ((this.#chunk.counts[this.#slot]! & returnedFlag) === 0)
-      this.#writableFound().counts[this.#slot]! |= returnedFlag;
+    const flags = this.deadLetter === null ? returnedFlag : returnedFlag | returnedDeadFlag;
+    if ((this.#chunk.counts[this.#slot]! & flags) !== flags) this.#writableFound().counts[this.#slot]! |= flags;
   }
 
   /** Removes the message that the last search has found. */
