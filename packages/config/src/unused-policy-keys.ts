@@ -26,6 +26,8 @@ const unusedInStreams: Partial<Record<PolicyKeyName, string>> = {
   deleteIdleQueues: 'set `retainFor` instead',
   deadLetter: neverDead,
   deadLetterQueue: neverDead,
+  deadLetterNonPersistent: neverDead,
+  deadLetterOnLoss: neverDead,
   expired: neverDead,
   ackTimeout: readersRemoveNothing,
   strictGroupOrder: readersRemoveNothing,
