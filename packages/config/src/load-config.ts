@@ -325,7 +325,7 @@ function settle(
         absolute(['links', i, ...key], file),
       ),
     ),
-    duplicates: { idsMax: values.duplicates.ids, ageMs: values.duplicates.age },
+    duplicates: { idsMax: values.duplicates.ids ?? null, ageMs: values.duplicates.age },
     secretFile: cluster.secretFile === undefined ? null : absolute(['cluster', 'secretFile'], cluster.secretFile),
     secret: cluster.secret ?? null,
     clusterTls: cluster.tls === undefined ? null : tlsPaths(cluster.tls, absolute),
@@ -340,6 +340,7 @@ function settle(
       ...otherLimits,
       sendWaitMs: sendWait,
       transactionAgeMs: transactionAge,
+      ...settleTopicBacklogs(limits),
       ...settleMemory(limits, processBytes, heapBytes),
     },
     log: { ...log, auditFile: log.auditFile === undefined ? null : absolute(['log', 'auditFile'], log.auditFile) },
@@ -389,6 +390,17 @@ function settleSecurity(
     }),
   };
   return { security, loginFiles };
+}
+
+/** A team that has limited the backlogs of subscribers gets a spool only if it asks for one. */
+function settleTopicBacklogs({
+  topicBacklogBytes,
+  topicSpoolBytes,
+}: LimitValues): Required<Pick<LimitOptions, 'topicBacklogBytes' | 'topicSpoolBytes'>> {
+  return {
+    topicBacklogBytes: topicBacklogBytes ?? 16 * mebibyte,
+    topicSpoolBytes: topicSpoolBytes ?? (topicBacklogBytes === undefined ? 1024 * mebibyte : 0),
+  };
 }
 
 /**

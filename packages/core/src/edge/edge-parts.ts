@@ -8,6 +8,7 @@ import { AdvisoryEvents } from './topics/advisory-events.ts';
 import { BareSubscriptions } from './queues/bare-subscriptions.ts';
 import { DurableUnsubscribes } from './declarations/durable-unsubscribes.ts';
 import type { EdgeContext, EdgeOptions } from './edge-context.ts';
+import { IdPace } from './limits/id-pace.ts';
 import { KeyQuestions } from './keys/key-questions.ts';
 import { LocalCopySubscriptions } from './queues/local-copy-subscriptions.ts';
 import { MultiQueueSubscriptions } from './queues/multi-queue-subscriptions.ts';
@@ -20,8 +21,8 @@ import { SettlementBatch } from './queues/settlement-batch.ts';
 import { MergeRoom } from './streams/stream-merge.ts';
 import { StreamReaders } from './streams/stream-readers.ts';
 import { TopicFanOut } from './topics/topic-fan-out.ts';
+import type { CloseSlow } from './topics/topic-fan-out.ts';
 import { TopicMessages } from './topics/topic-messages.ts';
-import type { TopicSubscription } from './topics/topic-subscription.ts';
 import { DelayCancellations } from './schedules/delay-cancellations.ts';
 
 /** Maximum messages that this node's clients receive in a turn. */
@@ -48,6 +49,7 @@ export class EdgeParts implements EdgeContext {
   readonly bare: BareSubscriptions = new BareSubscriptions(this);
   readonly cancellations: DelayCancellations = new DelayCancellations(this, this.sequence);
   readonly keyQuestions: KeyQuestions = new KeyQuestions(this, this.sequence);
+  readonly idPace: IdPace = new IdPace(this);
   readonly topics: TopicFanOut;
   readonly pulls: Pulls;
   readonly topicMessages: TopicMessages;
@@ -55,13 +57,7 @@ export class EdgeParts implements EdgeContext {
   readonly unbindings: DurableUnsubscribes = new DurableUnsubscribes(this.outbox);
   readonly advisories: AdvisoryEvents = new AdvisoryEvents(this.outbox);
 
-  /** `closeSlow`: ends the session of a topic subscription that does not keep up. */
-  constructor(
-    state: ReplicatedState,
-    names: DestinationNames,
-    options: EdgeOptions,
-    closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void,
-  ) {
+  constructor(state: ReplicatedState, names: DestinationNames, options: EdgeOptions, closeSlow: CloseSlow) {
     this.options = options;
     this.names = names;
     this.state = state;

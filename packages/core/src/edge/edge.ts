@@ -29,6 +29,7 @@ import { EdgeSessions } from './sessions/edge-sessions.ts';
 import { localAttachment } from './queues/local-copy-subscription.ts';
 import { MasterAttachment } from './nodes/master-attachment.ts';
 import type { SubscribedSource } from './sessions/edge-session.ts';
+import type { SlowedHost } from './limits/id-pace.ts';
 import { sendStatusOf } from './limits/queue-capacity.ts';
 import type { KeyResult } from '../model/message-key.ts';
 
@@ -50,7 +51,7 @@ export class Edge {
 
   constructor(state: ReplicatedState, names: DestinationNames, options: EdgeOptions) {
     this.#options = options;
-    this.#parts = new EdgeParts(state, names, options, (slow, effects) => this.#sessions.closeSlow(slow, effects));
+    this.#parts = new EdgeParts(state, names, options, (...args) => this.#sessions.closeSlow(...args));
     this.#sessions = new EdgeSessions(this.#parts);
     this.#attachment = new MasterAttachment(this.#parts, this.#sessions);
     const { turns, multiQueue, localCopies, topics, settlements, consumers, cancellations, sequence } = this.#parts;
@@ -272,14 +273,21 @@ export class Edge {
     this.#parts.readers.checkAll();
   }
 
-  /** See `BrokerOptions.hasQueueLimits`. */
+  /** See `BrokerPort.hasQueueLimits`. */
   get hasQueueLimits(): boolean {
-    return this.#options.hasQueueLimits();
+    return this.#options.hasQueueLimits() || this.#parts.idPace.isSlowing;
+  }
+
+  /** The virtual hosts whose producers have lately waited for the memory of duplicate ids. */
+  listSlowedHosts(): readonly SlowedHost[] {
+    return this.#parts.idPace.listSlowed();
   }
 
   /** Describes limits for senders to that destination, on a node that accepts messages. Null: there are none. */
   sendStatusOf(destination: string): DestinationSendStatus | null {
-    if (this.hasQueueLimits) {
+    const ofIds = this.#parts.idPace.sendStatusOf(destination);
+    if (ofIds !== null) return ofIds;
+    if (this.#options.hasQueueLimits()) {
       for (const part of splitComposite(destination)) {
         const status = sendStatusOf(this.#parts, part, this.#parts.sequence.queueAmounts.get(part));
         if (status !== null) return status;
@@ -331,7 +339,8 @@ export class Edge {
 
   /** See `Broker.nextTimerMs`. */
   get nextTimerMs(): number {
-    return Math.min(this.#parts.readers.pace.nextInMs, this.#parts.pulls.nextInMs);
+    const { readers, pulls, topics } = this.#parts;
+    return Math.min(readers.pace.nextInMs, pulls.nextInMs, topics.nextInMs);
   }
 
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */

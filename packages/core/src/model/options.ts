@@ -10,6 +10,8 @@ import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';
 import type { LeaveReason } from './queue-account.ts';
 import type { RetentionRule } from './retention-rules.ts';
+import { noSpool } from './spool-port.ts';
+import type { SpoolPort } from './spool-port.ts';
 import type { TopicDropListener } from './topic-drops.ts';
 
 export interface DiskRoom {
@@ -95,6 +97,8 @@ export interface BrokerOptions {
    */
   readonly duplicateIdsMax: number;
   readonly duplicateAgeMs: number;
+  /** Maximum memory for the hashes of the recent ids beyond `duplicateIdsMax`; 0: those ids are forgotten. */
+  readonly hashedIdBytesMax: number;
   /**
    * Maximum size of live messages in the log: header blocks, bodies and about 64 bytes for each. Sends beyond it are
    * refused, settlements never are.
@@ -132,8 +136,9 @@ export interface BrokerOptions {
   readonly isWitnessFull: () => boolean;
   /** The members that may serve clients: all except witnesses. */
   readonly servingNodes: () => readonly string[];
-  /** Maximum backlog of a topic subscription beyond its window, before its session is closed as a slow consumer. */
+  /** Maximum memory for the backlog of a topic subscription. Beyond it, `spool` or the policy `slowSubscriber` applies. */
   readonly topicBacklogBytesMax: number;
+  readonly spool: SpoolPort;
   /** A subscriber misses a message of a topic. */
   readonly onTopicDrop: TopicDropListener;
   /** Maximum size of a message's header block and body. */
@@ -184,6 +189,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   records: noRecordPort,
   duplicateIdsMax: 100_000,
   duplicateAgeMs: 600_000,
+  hashedIdBytesMax: 0,
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
@@ -196,6 +202,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   isWitnessFull: () => false,
   servingNodes: () => [],
   topicBacklogBytesMax: 16 * 1024 * 1024,
+  spool: noSpool,
   onTopicDrop: () => {},
   messageBytesMax: 16 * 1024 * 1024,
   commandBytesMax: 32 * 1024 * 1024,

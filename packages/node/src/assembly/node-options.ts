@@ -70,7 +70,8 @@ export interface BrokerNodeOptions {
     | 'isForDeadLetters'
     | 'collectors'
     | 'onReload'
-  >;
+  > &
+    Partial<Pick<DestinationPolicies, 'hasSlowSubscriberPolicy'>>;
   /** Returns the exchanges of the settings in force. Absent: there are none. */
   readonly exchangeNames?: (host: string) => ExchangeNames;
   /** Absent: the node does not check for alarms. */
@@ -243,14 +244,16 @@ export interface LimitOptions extends StompLimits {
    */
   readonly heapBytes?: number;
   readonly connections: number;
-  /** Messages that may wait for a topic subscription before its client is disconnected as too slow. */
+  /** Messages that may wait in memory for a topic subscription. */
   readonly topicBacklogBytes: number;
+  /** Further messages that may wait on the disk, for all topic subscriptions together. Absent: none. */
+  readonly topicSpoolBytes?: number;
 }
 
 /** How many message ids are remembered to detect duplicates, and for how long. */
 export interface DuplicateOptions {
-  /** 0 disables duplicate detection. */
-  readonly idsMax: number;
+  /** 0 disables duplicate detection. Null: the default number, and the hashes of all further ids of the last minute. */
+  readonly idsMax: number | null;
   readonly ageMs: number;
 }
 

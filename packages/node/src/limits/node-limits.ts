@@ -50,6 +50,8 @@ const uncommittedBytesMax = 256 * mebibyte;
 const unsentBytesMax = 64 * mebibyte;
 /** The newest entries of the log, which stay in memory. */
 const tailBytesMax = 64 * mebibyte;
+/** Topic messages that were read back from the spool. */
+const spoolMemoryBytesMax = 32 * mebibyte;
 
 /** The heap of a node without clients and messages, and with full caches of names. */
 export const programHeapBytes: number = 48 * mebibyte;
@@ -75,6 +77,13 @@ const heapShares = { demand: 0.1, caches: 0.01 } as const;
  */
 const deliveriesShare = 0.45;
 
+/**
+ * The share of the process's budget for the hashes of duplicate ids. With a budget of 1 GiB, it holds a minute of
+ * 100,000 ids a second. The maximum applies to a budget that is unknown or very large.
+ */
+const hashedIdsShare = 1 / 5;
+const hashedIdBytesMax = 4096 * mebibyte;
+
 /** The part of the program's own heap that is for caches. `LimitOptions.heapBytes` excludes it. */
 const programCacheBytes = 12 * mebibyte;
 
@@ -95,6 +104,10 @@ export interface NodeLimits {
   readonly memory: MemoryAmount;
   readonly output: OutputPoolOptions;
   readonly windowBytes: number;
+  /** See `SpoolPort.memoryBytes`. */
+  readonly spoolMemoryBytes: number;
+  /** See `BrokerOptions.hashedIdBytesMax`. */
+  readonly hashedIdBytesMax: number;
   /** See `MasterLinksOptions.demandBytesMax`. */
   readonly demandBytesMax: number;
   /** See `limitCaches`. */
@@ -144,6 +157,8 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
     memory,
     output: outputPoolOptions(processBytes / 8),
     windowBytes,
+    spoolMemoryBytes: Math.min(spoolMemoryBytesMax, processBytes / 32),
+    hashedIdBytesMax: Math.min(hashedIdBytesMax, hashedIdsShare * processBytes),
     demandBytesMax: heapShareBytes(heapShares.demand, heapBytesMax),
     cacheBytesMax:
       programCacheBytes + (heapBytesMax === Infinity ? 0 : heapShareBytes(heapShares.caches, heapBytesMax)),
@@ -160,7 +175,7 @@ export interface DescriptorShares {
 
 /**
  * Descriptors for everything except incoming connections: Node.js, the lock file, listeners, snapshots, 24 for the
- * journal, 64 for the record store, links.
+ * journal, 64 for the record store, 6 for the spool, links.
  */
 const ownDescriptors = 136;
 const adminConnectionsMax = 256;
