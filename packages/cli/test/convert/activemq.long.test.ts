@@ -239,7 +239,7 @@ t.test(
     ];
     t.same(
       topics.map((name) => may('ann', 'read', `/topic/${name}`)),
-      [true, true, false, false, false],
+      [true, false, false, false, false],
     );
   },
 );

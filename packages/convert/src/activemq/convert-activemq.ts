@@ -37,6 +37,7 @@ const DIFFERENCES = [
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
+  'A permission for all topics does not grant the advisories. Their readers need an entry for ActiveMQ.Advisory.>, or `watch`.',
   'A message with a higher `priority` overtakes others in every queue. At ActiveMQ, it does so only with `prioritizedMessages`.',
   'A message with `AMQ_SCHEDULED_DELAY` or another schedule always waits for its time. At ActiveMQ, it does so only with `schedulerSupport`.',
   'Users with `admin` for any destination can log in at the admin port, and see the members, links and totals of the broker there.',
