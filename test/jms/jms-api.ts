@@ -80,7 +80,7 @@ export interface JavaConnection {
   destroyDestination(destination: JavaDestination): Promise<void>;
   /** True also for a temporary destination of which the client has not heard. */
   isDeleted(destination: JavaDestination): Promise<boolean>;
-  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null> }>;
+  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null>; stop(): Promise<void> }>;
   /** ActiveMQ's resource adapter calls these two when it hands a pooled connection to another user. */
   doCleanup(logsOut: boolean): Promise<void>;
   changeUserInfo(user: string, password: string): Promise<void>;

@@ -14,7 +14,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
 import { isHealthCheck, isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
-import { enterScope, targetOf } from '../hosts/scopes.ts';
+import { enterScope, hostsIn, targetOf } from '../hosts/scopes.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -37,6 +37,10 @@ const sessionSchema = {
       groups: z.array(z.string()).describe('Groups of the user'),
       administers: z.boolean().describe('Whether the user has all rights'),
       watches: z.boolean().describe('Whether the user may see the whole broker, with all virtual hosts'),
+      hasHosts: z
+        .literal(true)
+        .exactOptional()
+        .describe('Present if a user is logged in, and the broker has virtual hosts'),
     }),
   },
 };
@@ -109,7 +113,10 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const shutOut = isHealthCheck(url!) && !access.restriction ? null : gate.explainClosedPort(access);
     if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
     if (confine() !== undefined) return reply;
-    if (url === '/metrics' || isRabbitMqRoute(url!)) gate.noteMonitor(targetOf(request), access);
+    if (url === '/metrics' || isRabbitMqRoute(url!)) {
+      gate.noteMonitor(targetOf(request), access);
+      gate.warnOfPartialView(url!, request.access, hostsIn(request.hostScope));
+    }
     const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });
@@ -158,6 +165,7 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
       groups: access.groups ?? [],
       administers: gate.explainMissingRight(access, 'administer', null) === null,
       watches: access.denies('see', null) === null,
+      ...(gate.security.virtualHosts.size > 0 && { hasHosts: true as const }),
     });
   });
 

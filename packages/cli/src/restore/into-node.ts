@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
+import { withoutLinksNote } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import { isScheduleQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
@@ -24,6 +25,7 @@ import { thisMachine } from '../offline/command-ports.ts';
 import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
+import { withOpenInputs } from '../offline/open-inputs.ts';
 import { formatCount } from '../offline/texts.ts';
 import { byLatestEnd, sharedEnd } from '../reconcile/compare-logs.ts';
 import type { Lineage } from '../reconcile/compare-logs.ts';
@@ -65,7 +67,7 @@ export async function restoreIntoNode(
   const [first] = named as [string];
   const isOneFile = named.length === 1 && !thisMachine.isDirectory(first);
   if (isOneFile && (!(await hasLogOrState(first, thisMachine)) || (await isDamagedExport(first, flags, thisMachine))))
-    return follow(await planImport(first, target, flags), flags);
+    return follow(await planImport(first, target, flags), named, flags);
   const sources = await withSetAside(named, thisMachine);
   await withSources(sources, flags, thisMachine, async (logs) => {
     const brokers = [...new Set(logs.map(({ broker }) => broker))];
@@ -92,7 +94,7 @@ export async function restoreIntoNode(
     const plan = isInPlace
       ? await planRecovery(directory, flags)
       : await planInstall(ordered, { ...target, directory });
-    await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, flags);
+    await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, isInPlace ? [] : sources, flags);
   });
 }
 
@@ -146,13 +148,15 @@ function requireLatest(own: Source, states: readonly Source[]): void {
   );
 }
 
+/** `inputs`: the files and directories that the plan reads. */
 async function follow(
   { directory, lines, isIncomplete, carryOut }: NodePlan,
+  inputs: readonly string[],
   { yes = false, json = false }: NodeRestoreFlags,
 ): Promise<void> {
   const print = (text: string): void => void (json || printText(text));
   print(lines.join('\n'));
-  if (yes) await carryOut();
+  if (yes) await withOpenInputs(inputs, directory, carryOut);
   if (json) printText(jsonText({ done: yes, data: directory, description: lines, isIncomplete }));
   if (!yes) {
     print(
@@ -205,7 +209,7 @@ async function planInstall(
       revision: revision.revision + 1,
       atMs: systemPorts().clock.wallMs(),
       author: '',
-      changes: 'restored without links',
+      changes: withoutLinksNote,
       document: JSON.stringify(links.without),
     };
   const lines = [
@@ -245,8 +249,8 @@ function planLinks(
     };
   // For a damaged backup, the remedy is not `settings apply`, because that command refuses a damaged file.
   const way = isDamaged
-    ? 'add them to its settings again'
-    : '`lockstep settings apply BACKUP` brings all settings back';
+    ? 'add them with `lockstep settings apply FILE --with-links`'
+    : '`lockstep settings apply BACKUP --with-links` brings all settings back';
   const remedy = `if it replaces ${original}, ${way}`;
   return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`] };
 }
@@ -326,7 +330,7 @@ async function planImport(
         disk,
         owner,
         { file, damages: scan.damages, messages: scan.messages, settings: links.without ?? settings },
-        { json },
+        { json, ...(links.without !== null && { changes: withoutLinksNote }) },
       ),
     );
   return { directory, lines, isIncomplete: false, carryOut };

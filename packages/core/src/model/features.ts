@@ -142,6 +142,14 @@ export const featureLevels = {
   hashedIds: 11,
   /** The log tells the subscribers of topics that they may have missed messages of a linked broker. */
   linkGaps: 11,
+  /** The settings have `populateJMSXUserID`. */
+  populatedUserIds: 11,
+  /** Policies have `deadLetterNonPersistent` and `deadLetterOnLoss`. */
+  deadLetterConditions: 11,
+  /** The state has the links that operators have paused. */
+  pausedLinks: 11,
+  /** An import can mark a message as redelivered without a counted delivery. */
+  importedMarks: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

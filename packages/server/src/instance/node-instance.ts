@@ -97,11 +97,18 @@ export class NodeInstance {
 
   /**
    * Reads certificates and secrets, locks the data directory and opens the log. Nothing listens yet.
+   * `beforeLock` is called when the files have been read, and nothing has been written.
    * @throws CommandError
    */
-  static async open(settings: NodeSettings, output: LogOutput, names: SettingNames = 'flags'): Promise<NodeInstance> {
+  static async open(
+    settings: NodeSettings,
+    output: LogOutput,
+    names: SettingNames = 'flags',
+    beforeLock: () => void = () => {},
+  ): Promise<NodeInstance> {
     const secret = readSecret(settings);
     const certificates = readCertificates(settings);
+    beforeLock();
     const clock = new NodeClock();
     const { broker, node, data } = settings;
     const lock = await claimDataDirectory(data, { broker, node }, names, (text) => {
@@ -175,10 +182,11 @@ export class NodeInstance {
       settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
     const syncTimes = new DurationCounts();
     const createAdminServer = https?.create ?? ((answer) => createServer(httpTimeouts, answer));
+    const gatePorts = { security, clock, random, log };
     await this.#openAdmin(
       { keepAlive, slots: slots.admin, createServer: createAdminServer },
       {
-        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), security, clock, random }),
+        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), ...gatePorts }),
         security,
         policies: destinations,
         exchanges: (host) => (this.reloader.exchangeNames ?? exchangeNames).of(host),

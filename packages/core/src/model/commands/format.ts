@@ -65,6 +65,8 @@ export const commandType = {
   forgetHashedIds: 191,
   /** A virtual host and a time: see `IncomingPort.reportGap`. It changes no state. Needs feature level 11. */
   linkGap: 192,
+  /** An operator pauses or resumes a link. Needs feature level 11. */
+  pauseLink: 170,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */
@@ -109,3 +111,6 @@ export type OutcomeCode = (typeof outcomeCode)[SettlementOutcome];
 
 /** Number of outcomes. Their codes are 0 to `outcomeCount` − 1. */
 export const outcomeCount = 10;
+
+/** The bits of the byte that follows the count of an `ImportedHistory`. */
+export const importedFlag = { deadLetter: 1, redelivered: 2 } as const;

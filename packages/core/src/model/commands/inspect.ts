@@ -53,6 +53,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.forgetIds]: 'care',
   [commandType.idHashing]: 'care',
   [commandType.forgetHashedIds]: 'care',
+  [commandType.pauseLink]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

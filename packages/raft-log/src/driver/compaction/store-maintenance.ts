@@ -51,6 +51,7 @@ export class StoreMaintenance {
   }
 
   start(): void {
+    this.#context.diskLimits.onShort = () => this.wake();
     const onError = (error: unknown): void => {
       if (!(error instanceof StoppedError)) this.#context.fail(error);
     };

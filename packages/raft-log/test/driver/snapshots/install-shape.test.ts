@@ -13,6 +13,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
     options: { witness: true },
     settings: defaultSettings,
     levels: { max: 2 },
+    diskLimits: {},
     members: { peers: new Map(), stateHolders: [], witnesses: [] },
     storage: {
       identity: null,
@@ -22,7 +23,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
       installSnapshot: () => new Promise<void>((resolve) => (done = resolve)),
     },
   });
-  const snapshots = new Snapshots(context, {} as RaftNode);
+  const snapshots = new Snapshots(context, {} as RaftNode, { pause() {} });
   const configuration = { index: 0, configuration: configurationOf([]) };
   const installed = snapshots.install({ index: 7, term: 1, configuration }, null);
   await runCallbacks();
