@@ -224,6 +224,7 @@ export class IncomingMessage implements Job {
     this.isOfferedAgain = true;
     const repetition = new IncomingMessage(this.#frame, this.source, this.epoch, this.#settler);
     repetition.#isRepetition = true;
+    repetition.followsLoss = this.followsLoss;
     return repetition;
   }
 
