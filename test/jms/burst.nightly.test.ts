@@ -120,3 +120,22 @@ t.test('all messages of a large JMS transaction arrive', async (t) => {
   await until('all messages', () => subscriber.numbers.length === batchCount || subscriber.isClosed);
   t.same([subscriber.numbers.length, subscriber.errors], [batchCount, []]);
 });
+
+t.test('a subscriber with ack:auto that reads 20 messages a second outlasts a frozen one', async (t) => {
+  const single = await startJmsCluster({ nodes: 1 });
+  t.teardown(async () => single.stop(!t.passing()));
+  const node = await single.master();
+  // It reads slowly for 45 s, and then takes the rest at once.
+  const slowly = python.replace('time.sleep(60 / count)', 'if self.received < 900: time.sleep(0.05)');
+  const read = await start('/usr/bin/python3', ['-c', slowly, `${node.stompPort}`, '40000']);
+  const [frozen, producer] = [
+    await NumberedClient.open(single, node, 'stream'),
+    await NumberedClient.open(single, node, 'stream'),
+  ];
+  t.teardown(() => [frozen, producer].forEach(({ socket }) => socket.destroy()));
+  await frozen.ask('SUBSCRIBE\nid:1\ndestination:/topic/burst');
+  frozen.pause();
+  await producer.produce('/topic/burst', 40_000, 1000);
+  t.equal(await read(), 40_000);
+  await single.logged(node, /does not keep up: it is disconnected/);
+});

@@ -8,7 +8,12 @@ const blocks = [Uint8Array.of(1, 2, 3), Uint8Array.of(4, 5)];
 
 function createFiles(disk: SimDisk, clock = { monotonicMs: () => 0 }): SpoolFiles {
   const limits = { bytesMax: 1000, memoryBytes: 0, freeRoom: () => null };
-  const node = { isOpenTo: () => true, outboxOf: () => undefined, wake: () => {} };
+  const node = {
+    isOpenTo: () => true,
+    outboxOf: () => undefined,
+    sendQueues: { isShrinking: () => false },
+    wake: () => {},
+  };
   return new SpoolFiles({ clock, logger: silentLogger, disk, ...limits, ...node });
 }
 

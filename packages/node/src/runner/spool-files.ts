@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib';
 import type { SpoolPort } from '@lockstep/core';
 import type { Clock, Disk, DiskFile, Logger, SessionId } from '@lockstep/kernel';
 
+import type { SendQueues } from './send-queues.ts';
 import type { SessionOutbox } from './session-outbox.ts';
 
 const directory = 'spool';
@@ -24,6 +25,7 @@ export interface SpoolFilesParts {
   readonly freeRoom: () => { readonly bytes: number } | null;
   readonly isOpenTo: (destination: string) => boolean;
   readonly outboxOf: (session: SessionId) => SessionOutbox | undefined;
+  readonly sendQueues: Pick<SendQueues, 'isShrinking'>;
   /** Requests a turn. */
   readonly wake: () => void;
 }
@@ -79,9 +81,10 @@ export class SpoolFiles implements SpoolPort {
   }
 
   isReading(session: SessionId): boolean {
-    const { clock, outboxOf } = this.#parts;
-    const unreadSinceMs = outboxOf(session)?.unreadSinceMs ?? Infinity;
-    return unreadSinceMs !== Infinity && clock.monotonicMs() - unreadSinceMs < readingMs;
+    const { clock, outboxOf, sendQueues } = this.#parts;
+    const outbox = outboxOf(session);
+    if (outbox === undefined || outbox.unreadSinceMs === Infinity) return false;
+    return clock.monotonicMs() - outbox.unreadSinceMs < readingMs || sendQueues.isShrinking(outbox.endpoint.client);
   }
 
   write(file: number, chunks: readonly Uint8Array[], done: (isWritten: boolean) => void): void {
