@@ -79,11 +79,13 @@ export class MasterIncomingPort implements IncomingPort {
   reportGap(host: string, fromMs: number): boolean {
     const { options, proposer } = this.#context;
     if (!hasFeature(options, 'linkGaps')) return true;
+    // The time of the links ignores `lockstep clocks set`, and that of the messages does not.
+    const sentFromMs = fromMs + this.#context.now() - this.#now();
     const position = proposer.proposeOne((out) => {
       out.byte(commandVersion);
       out.byte(commandType.linkGap);
       out.text(host);
-      out.number(Math.max(0, Math.floor(fromMs)));
+      out.number(Math.max(0, Math.floor(sentFromMs)));
     });
     if (position !== null) this.unstored.noteStored(position);
     return position !== null;
