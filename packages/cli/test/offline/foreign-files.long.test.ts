@@ -39,7 +39,10 @@ async function checkRefusal(t: Test, data: string, reason: string): Promise<void
 
 t.test('errors of the file system name the path and a remedy', (t) => {
   for (const [code, expected] of [
-    ['EACCES', 'this user has no permission for /data/journal: use the user that runs the node, or grant it'],
+    [
+      'EACCES',
+      'this user has no permission for /data/journal: use the user that runs the node, or give it the files with `chown -R`',
+    ],
     ['EROFS', '/data/journal cannot be written: its file system is read-only; mount it for writing'],
     ['ENOSPC', '/data/journal cannot be written: its disk or quota is full; free some space'],
     ['EIO', '/data/journal cannot be read or written: its disk reports an error; see the kernel log'],

@@ -16,7 +16,7 @@ export function fileErrorText(error: unknown, directory: string | null = null): 
   switch (code) {
     case 'EACCES':
     case 'EPERM':
-      return `this user has no permission for ${place}: use the user that runs the node, or grant it`;
+      return `this user has no permission for ${place}: use the user that runs the node, or give it the files with \`chown -R\``;
     case 'EROFS':
       return `${place} cannot be written: its file system is read-only; mount it for writing`;
     case 'EISDIR':
