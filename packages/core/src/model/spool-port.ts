@@ -1,7 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
 
 /**
- * The files in which a node keeps topic messages for its slow subscribers (ADR 0072). They need not survive the
+ * The files in which a node keeps topic messages for its slow subscribers (ADR 0069). They need not survive the
  * process. The callbacks run in a later turn, and another turn follows them.
  */
 export interface SpoolPort {

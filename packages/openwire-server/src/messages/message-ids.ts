@@ -4,7 +4,7 @@
  * - The application sees a text as JMSMessageID: the sender's id, which the header `jms-id` keeps.
  * - The client's library compares a producer and a sequence number. With `failover:`, it rejects a pair that it has had
  *   before, whether or not its application has seen the message. So each delivery gets a pair that no other has: the id
- *   of the STOMP session, and a counter (ADR 0075).
+ *   of the STOMP session, and a counter (ADR 0071).
  *
  * A client without `failover:` rejects nothing. It gets the sender's own pair, so that a received message `equals` the
  * one that was sent.

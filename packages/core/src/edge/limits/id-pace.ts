@@ -32,7 +32,7 @@ interface Allowance {
 
 /**
  * Makes the producers of a virtual host wait, so that the hashes of its duplicate ids stay within their memory (ADR
- * 0073). Every node applies all ids, so each node slows its own clients, and together they keep the rate.
+ * 0070). Every node applies all ids, so each node slows its own clients, and together they keep the rate.
  */
 export class IdPace {
   readonly #context: EdgeContext;

@@ -29,7 +29,7 @@ export interface TopicSpoolPorts {
 }
 
 /**
- * Keeps the messages of slow subscribers on the node's disk (ADR 0072). The spool has each message once, in the order
+ * Keeps the messages of slow subscribers on the node's disk (ADR 0069). The spool has each message once, in the order
  * of its arrival, whatever its topic. It is a delay between the fan-out and a subscription's backlog:
  *
  * 1. The backlog passes its limit, and the subscription gets a `SpoolCursor`.

@@ -9,7 +9,7 @@ import type { Timekeeping } from '../time/timekeeping.ts';
 /** The interval of the entries that forget hashes. They also wake the producers that wait for room (`IdPace`). */
 const sweepMs = 1000;
 
-/** Tells the replicas whether to keep the hashes of displaced duplicate ids, and when to forget them (ADR 0073). */
+/** Tells the replicas whether to keep the hashes of displaced duplicate ids, and when to forget them (ADR 0070). */
 export class IdHashKeeper {
   readonly #ports: MasterPorts;
   readonly #timekeeping: Pick<Timekeeping, 'isAdjusting' | 'idleFromMs'>;

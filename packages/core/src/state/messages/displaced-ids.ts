@@ -11,7 +11,7 @@ import type { IdHistory, IdKey } from './id-history.ts';
 
 /**
  * The duplicate ids that newer ones have pushed out of their `IdHistory` while a client may still repeat their SENDs.
- * Only their hashes are kept, until the master has them forgotten (ADR 0073). Part of the replicated state.
+ * Only their hashes are kept, until the master has them forgotten (ADR 0070). Part of the replicated state.
  */
 export class DisplacedIds {
   #hashing: IdHashing | null = null;
