@@ -39,7 +39,8 @@ export function becomeOwnerOf(directory: string): void {
 export async function asOwnerOf<Result>(directory: string, work: () => Promise<Result>): Promise<Result> {
   const owner = findOtherOwner(directory);
   if (owner === null) return work();
-  const [groups, gid] = [process.getgroups!(), process.getegid!()];
+  const groups = process.getgroups!();
+  const gid = process.getegid!();
   process.setgroups!([owner.gid]);
   process.setegid!(owner.gid);
   process.seteuid!(owner.uid);

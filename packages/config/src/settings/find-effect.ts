@@ -123,7 +123,8 @@ function* findUnusedByStreams(
   before: Compared,
   after: Compared,
 ): Steps<readonly string[]> {
-  const [old, fresh] = [new DestinationPolicies(before.destinations), new DestinationPolicies(after.destinations)];
+  const old = new DestinationPolicies(before.destinations);
+  const fresh = new DestinationPolicies(after.destinations);
   const streamsByText = new Map<string, string[]>();
   for (const { name, isStream } of queues) {
     yield 2;

@@ -44,7 +44,8 @@ export class SourceOutages {
   /** A link or a route to that broker has come or gone. */
   update(broker: string, host: string): void {
     const { port, options } = this.#context;
-    const [key, nowMs] = [keyInHost(broker, host), port.now()];
+    const key = keyInHost(broker, host);
+    const nowMs = port.now();
     if (!this.#isReached(broker, host)) {
       if (!this.#reached.delete(key)) return;
       this.#outages.set(key, { host, sinceMs: nowMs, isReported: false });

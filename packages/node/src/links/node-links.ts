@@ -321,7 +321,8 @@ export class NodeLinks implements ConnectionPort {
   }
 
   #followPauses(): void {
-    const [before, now] = [this.#paused, this.#ports.pausedLinks()];
+    const before = this.#paused;
+    const now = this.#ports.pausedLinks();
     if (before === now) return;
     this.#paused = now;
     for (const name of [...before, ...now]) if (before.has(name) !== now.has(name)) this.#reportPause(name);

@@ -66,7 +66,8 @@ export class TopicMessages {
   #expectGap(command: Uint8Array): void {
     const input = new ByteReader(command);
     input.skip(2);
-    const [host, fromMs] = [input.text(), input.number()];
+    const host = input.text();
+    const fromMs = input.number();
     for (const consumer of new Set(this.#topics.subscribers()))
       if (hostOf(consumer.destination) === host) consumer.expectGap(fromMs);
   }
