@@ -131,7 +131,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       { file: 'messages/message-ids.js', from: 'connectionId: `ID:${session}`', to: "connectionId: 'ID:broker'" },
       {
         file: 'messages/message-ids.js',
-        from: 'producerSequence: brokerSequence',
+        from: 'producerSequence: this.#producerSequence++',
         to: 'producerSequence: Number(messageId) || brokerSequence',
       },
       { file: 'session/jms-consumers.js', from: 'consumer.adopt(ackId, deliveryCount)', to: 'false' },
