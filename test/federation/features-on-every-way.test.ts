@@ -14,12 +14,14 @@ import type { Ends } from './ways/way.ts';
 
 /** Results that differ from those at a single node, with the words of docs/operate/export.md that announce it. */
 const differences: Readonly<Record<string, { readonly result: string; readonly documented: string }>> = {
-  'groups through backup and import': { result: '1 1 2 3 4; other', documented: 'Unacknowledged messages are in it' },
+  'groups through backup and import': {
+    result: '1 1 2 3 4; other',
+    documented: 'Messages that a consumer may have had',
+  },
   'exclusive consumers through backup and import': {
     result: '1 1 2 3; 4',
-    documented: 'Unacknowledged messages are in it',
+    documented: 'Messages that a consumer may have had',
   },
-  'redelivery through backup and import': { result: 'm false, m false', documented: 'only if a delivery was counted' },
   'duplicate ids through backup and import': { result: 'first second end', documented: 'duplicate ids' },
   'replies through backup and import': { result: 'after', documented: 'temporary destinations' },
 };
