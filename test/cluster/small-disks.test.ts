@@ -180,7 +180,9 @@ async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number, l
       return own.some(({ reason }) => reason.includes('stores no further messages')) && own;
     });
     t.match(alarms, { length: 1, 0: { code: 'disk-full', remedy: /returns by itself/ } });
-    t.match(await (await cluster.ask(c, '/readyz')).text(), 'the disk of this node is full');
+    await until('node c to name its disk as the reason why it is not ready', async () =>
+      (await (await cluster.ask(c, '/readyz')).text()).includes('the disk of this node is full'),
+    );
     if (left === 0) break;
     await cluster.kill(c);
     cluster.revive(c);

@@ -120,7 +120,7 @@ t.test('the session shows its groups, and connections show them to administrator
     (
       await fetch(`${broker.adminUrl}/api/v1/${path}`, { headers: { authorization: basic('ann.lee', 'ann-secret') } })
     ).json();
-  const own = { 'ann.lee': [['Shop'], undefined], shop: [undefined, undefined], rescue: [undefined, undefined] };
+  const own = { 'ann.lee': [['Shop'], undefined] };
   t.same(groupsIn(await ask('connections')), own);
   t.same(groupsIn(((await ask('connections?limit=9')) as { items: unknown }).items), own);
   t.match(await ask('session'), { user: 'ann.lee', groups: ['Shop'] });

@@ -152,10 +152,9 @@ async function planChange(
   const { document, notes } = withoutReleasedLinks(local, old, edited);
   warnings.push(...notes);
   const text = JSON.stringify(document);
-  const returning = await runInTurns(
-    ports.clock,
-    findReturningPasswords(node.services.settings.localRevisions, old, document),
-  );
+  // The passwords of an adoption are in force already, through a node's file.
+  const history = request.kind === 'adoption' ? [] : node.services.settings.localRevisions;
+  const returning = await runInTurns(ports.clock, findReturningPasswords(history, old, document));
   const differences = findDifferences(old, document, returning);
   warnings.push(...describeReturningPasswords(returning));
   const [before, after] = [local.withDocument(old), local.withDocument(document)];
