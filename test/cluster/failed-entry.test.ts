@@ -17,7 +17,9 @@ const bug = {
   from: 'account.entered += messages;',
   to: "account.entered += messages; if (queue === '/queue/fatal') throw new TypeError('the inserted bug');",
 };
-const launch = { nodeOptions: nodeOptionsFor([bug]) };
+// On a busy machine, the time slice could end after the first of three frames, and the node would die before the others.
+const endlessSlice = { file: 'connection/frame-queue.js', from: 'clock.monotonicMs() <= sliceEndMs', to: 'true' };
+const launch = { nodeOptions: nodeOptionsFor([bug, endlessSlice]) };
 const failure = /entry \d+ of the log \(enqueue for \/queue\/fatal\) cannot be applied: the inserted bug/;
 
 /** Runs a command of the program with the bug. */

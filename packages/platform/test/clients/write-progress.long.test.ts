@@ -18,6 +18,8 @@ const trust = { ca: authority.cert, servername: 'localhost' };
 /** More than the operating system buffers. */
 const stepBytes = 12 * 2 ** 20;
 const message = new Uint8Array(6 * stepBytes);
+/** Input for each transport: a masked WebSocket frame of one byte. */
+const input = Uint8Array.of(0x82, 0x81, 0, 0, 0, 0, 1);
 
 async function dial(transport: string, port: number): Promise<Socket> {
   if (transport === 'tcp') return connect(port, '127.0.0.1');
@@ -42,11 +44,15 @@ for (const transport of ['tcp', 'ssl', 'ws', 'wss']) {
       const client = (await dial(transport, listener.address.port)).on('error', () => {});
       const server = await accepted;
       let leftBytes = 0;
-      let onSent: () => void;
+      let onSent = (): void => {};
+      let onInput: () => void;
       client.on('data', ({ length }: Buffer) => (leftBytes -= length) <= 0 && client.pause());
-      server.start({ data() {}, drain() {}, end() {}, close() {}, sent: () => onSent() });
+      server.start({ data: () => onInput(), drain() {}, end() {}, close() {}, sent: () => onSent() });
       if (server.writeMessage === undefined) server.write(message);
       else server.writeMessage([message]);
+      // A client thread could pass the whole first step on during its call of `write`. Input shows that the call has ended.
+      client.once('data', () => client.write(input));
+      await new Promise<void>((resolve) => (onInput = resolve));
       for (let step = 0; step < 3; step++) {
         leftBytes = stepBytes;
         client.resume();
