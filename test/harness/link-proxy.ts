@@ -1,6 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+
+/** Makes the streams through which the bytes of one connection pass, by the side that has sent them. */
+type Filters = () => Readonly<Record<'near' | 'far', Duplex>>;
 
 /** Proxies between one logical broker and the nodes of another. While the line is cut, all connections are reset, new ones included. */
 export class LinkProxy {
@@ -11,10 +15,10 @@ export class LinkProxy {
   #isAbandoned = false;
 
   /** `ports`: the ports on which the other broker's nodes listen. */
-  static async open(ports: readonly number[]): Promise<LinkProxy> {
+  static async open(ports: readonly number[], filters?: Filters): Promise<LinkProxy> {
     const line = new LinkProxy();
     for (const port of ports) {
-      const server = createServer({ noDelay: true }, (near) => line.#carry(near, port));
+      const server = createServer({ noDelay: true }, (near) => line.#carry(near, port, filters?.()));
       server.listen(0, '127.0.0.1');
       await once(server, 'listening');
       line.#servers.push(server);
@@ -67,7 +71,7 @@ export class LinkProxy {
     await Promise.all(this.#servers.map(async (server) => new Promise((resolve) => server.close(resolve))));
   }
 
-  #carry(near: Socket, port: number): void {
+  #carry(near: Socket, port: number, filters?: ReturnType<Filters>): void {
     if (this.#isCut) {
       near.resetAndDestroy();
       return;
@@ -84,7 +88,8 @@ export class LinkProxy {
         this.#sockets.delete(socket);
         if (!this.#isAbandoned) other.destroy();
       });
-      socket.pipe(other);
+      const filter = filters?.[this.#sides.get(socket)!];
+      (filter === undefined ? socket : socket.pipe(filter)).pipe(other);
     }
   }
 }

@@ -32,9 +32,13 @@ export type TypedValue =
 export type JavaValue = null | boolean | number | string | TypedValue;
 
 export class JavaException extends Error {
+  /** The `errorCode` of an `XAException`; 0 for other classes. */
+  readonly xaCode: number;
+
   /** `name` is that of the class, without the package if it belongs to JMS. */
-  constructor(className: string, message: string) {
+  constructor(className: string, message: string, xaCode: number) {
     super(message);
+    this.xaCode = xaCode;
     this.name = className.replace(/^(?:javax|jakarta)\.jms\./, '');
   }
 }
@@ -45,20 +49,24 @@ type Written =
   | number
   | string
   | { readonly type: 'object' | 'data'; readonly value: unknown }
-  | { readonly type: 'exception'; readonly value: readonly [className: string, message: string] };
+  | { readonly type: 'exception'; readonly value: readonly [className: string, message: string, xaCode: number] };
 
 type Line =
   | { readonly id: number; readonly result?: Written; readonly fault?: string }
   | { readonly callback: number; readonly result: Written };
 
+export const commonJavaOptions: readonly string[] = [
+  // It runs too briefly to gain from Java's optimising compiler.
+  ...['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m'],
+  // The client looks up the name of its machine, and must ask no name server.
+  '-Djdk.net.hosts.file=/etc/hosts',
+];
+
 /** The options of a JVM that has this client and `libraries` on its class path. */
 export function javaOptionsFor(version: ClientVersion, libraries: readonly string[] = []): readonly string[] {
   checkMavenBuild(project, 'target/classes/lockstep/jms/Driver.class', 'jms-driver');
   return [
-    // It runs too briefly to gain from Java's optimising compiler.
-    ...['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m'],
-    // The client looks up the name of its machine, and must ask no name server.
-    '-Djdk.net.hosts.file=/etc/hosts',
+    ...commonJavaOptions,
     '-Dslf4j.internal.verbosity=ERROR',
     `--class-path=${[classes, jarsIn('shared'), ...clientJars[version], ...libraries].join(delimiter)}`,
   ];

@@ -71,12 +71,45 @@ export interface JavaSession {
   rollback(): Promise<void>;
   recover(): Promise<void>;
   close(): Promise<void>;
+  /** Only a session of an XA connection has it. */
+  getXAResource(): Promise<JavaXaResource>;
+  /** An application server calls the remaining methods, on the sessions of a connection consumer. */
+  setMessageListener(listener: (message: JavaMessage) => void): Promise<void>;
+  /** ActiveMQ has this spelling. */
+  hasUncomsumedMessages(): Promise<boolean>;
+  run(): Promise<void>;
+}
+
+export interface JavaXid {
+  setFormatId(id: number): Promise<void>;
+  setGlobalTransactionId(id: JavaValue): Promise<void>;
+  setBranchQualifier(qualifier: JavaValue): Promise<void>;
+  /** Resolves with a `byte[]`. */
+  getGlobalTransactionId(): Promise<object>;
+}
+
+export interface JavaXaResource {
+  start(xid: JavaXid, flags: number): Promise<void>;
+  end(xid: JavaXid, flags: number): Promise<void>;
+  prepare(xid: JavaXid): Promise<number>;
+  commit(xid: JavaXid, isOnePhase: boolean): Promise<void>;
+  rollback(xid: JavaXid): Promise<void>;
+  forget(xid: JavaXid): Promise<void>;
+  /** Resolves with an `Xid[]`. */
+  recover(flags: number): Promise<object>;
+  isSameRM(other: JavaXaResource): Promise<boolean>;
 }
 
 export interface JavaConnection {
   setClientID(id: string): Promise<void>;
   setExceptionListener(listener: (exception: JavaException) => void): Promise<void>;
   createSession(isTransacted: boolean, mode: number): Promise<JavaSession>;
+  createConnectionConsumer(
+    from: JavaDestination,
+    selector: string | null,
+    sessionPool: object,
+    prefetch: number,
+  ): Promise<{ close(): Promise<void> }>;
   destroyDestination(destination: JavaDestination): Promise<void>;
   /** True also for a temporary destination of which the client has not heard. */
   isDeleted(destination: JavaDestination): Promise<boolean>;

@@ -25,6 +25,8 @@ export interface JmsConnectOptions {
   readonly options?: Readonly<Record<string, string | number | boolean>>;
   readonly clientId?: string;
   readonly login?: readonly [user: string, password: string];
+  /** Each session of such a connection has an `XAResource`. */
+  readonly isXa?: boolean;
 }
 
 export interface JmsSendOptions {
@@ -54,10 +56,11 @@ export class JmsClient {
   }
 
   static async connect(java: Java, uri: string, wishes: JmsConnectOptions = {}): Promise<JmsClient> {
-    const { options = {}, clientId, login = [null, null] } = wishes;
+    const { options = {}, clientId, login = [null, null], isXa = false } = wishes;
+    const factoryName = `org.apache.activemq.ActiveMQ${isXa ? 'XA' : ''}ConnectionFactory`;
     const query = Object.entries(options).map(([name, value]) => `jms.${name}=${String(value)}`);
     const factory = await java
-      .classNamed<{ 'new'(uri: string): Promise<ConnectionFactory> }>('org.apache.activemq.ActiveMQConnectionFactory')
+      .classNamed<{ 'new'(uri: string): Promise<ConnectionFactory> }>(factoryName)
       .new(query.length === 0 ? uri : `${uri}${uri.includes('?') ? '&' : '?'}${query.join('&')}`);
     const client = new JmsClient(java, await factory.createConnection(login[0], login[1]));
     try {

@@ -4,6 +4,7 @@ import { destinationSequences } from './destination-sequences.ts';
 import { edgeSequences } from './edge-sequences.ts';
 import { messageSequences } from './message-sequences.ts';
 import { sessionSequences } from './session-sequences.ts';
+import { xaSequences } from './xa-sequences.ts';
 import type { JmsSequence, Observation } from './trial.ts';
 
 export const jmsSequences: Readonly<Record<string, JmsSequence>> = {
@@ -11,6 +12,7 @@ export const jmsSequences: Readonly<Record<string, JmsSequence>> = {
   ...sessionSequences,
   ...destinationSequences,
   ...edgeSequences,
+  ...xaSequences,
 };
 
 /** These make ActiveMQ keep the order that Lockstep always keeps. */

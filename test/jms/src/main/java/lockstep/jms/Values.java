@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import javax.transaction.xa.XAException;
 
 /** Converts between JSON and Java. An object without a form in JSON gets a number, and stays. */
 final class Values {
@@ -98,7 +99,9 @@ final class Values {
       return typed("data", description);
     }
     if (value instanceof Throwable thrown) {
-      return typed("exception", List.of(thrown.getClass().getName(), "" + thrown.getMessage()));
+      String name = thrown.getClass().getName();
+      int xaCode = thrown instanceof XAException xa ? xa.errorCode : 0;
+      return typed("exception", List.of(name, "" + thrown.getMessage(), xaCode));
     }
     synchronized (objects) {
       objects.add(value);
