@@ -1,4 +1,5 @@
 import { Transform } from 'node:stream';
+import { callbackify } from 'node:util';
 
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { until } from '../harness/until.ts';
@@ -25,7 +26,7 @@ function commandOf(frame: Buffer): Command | null {
 /** Passes each frame on when `inspect` has resolved. */
 function frameFilter(inspect: (frame: Buffer) => Promise<void>): Transform {
   let rest = Buffer.alloc(0);
-  const pass = async (chunk: Buffer): Promise<void> => {
+  const pass = async (chunk: Buffer, _encoding: string): Promise<void> => {
     rest = Buffer.concat([rest, chunk]);
     while (rest.length >= typeAt && rest.length >= typeAt + rest.readInt32BE(0)) {
       const frame = rest.subarray(0, typeAt + rest.readInt32BE(0));
@@ -34,9 +35,7 @@ function frameFilter(inspect: (frame: Buffer) => Promise<void>): Transform {
       filter.push(frame);
     }
   };
-  const filter = new Transform({
-    transform: (chunk: Buffer, _encoding, done) => void pass(chunk).then(() => done(), done),
-  });
+  const filter = new Transform({ transform: callbackify(pass) });
   return filter;
 }
 

@@ -12,7 +12,7 @@ import { monotonicMs } from '../timed-history.ts';
 /** The broker answers a send or a commit within about this time, so a drop can come before or after its effect. */
 const dropWithinMs = 8;
 
-export interface JmsPlan extends Pick<JmsConnectOptions, 'options' | 'clientId'> {
+export interface JmsPlan extends Pick<JmsConnectOptions, 'options' | 'clientId' | 'isXa'> {
   readonly name: string;
   /** Runs until the application leaves. */
   readonly work: (application: JmsApplication, client: JmsClient) => Promise<void>;

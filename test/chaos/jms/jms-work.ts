@@ -2,6 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { JavaException } from '../../jms/java.ts';
+import { outcomeOfCall } from '../../jms/jms-client.ts';
+import { XaSession } from '../../jms/xa-session.ts';
 import type { JavaConsumer, JavaDestination, JavaMessage } from '../../jms/jms-api.ts';
 import type { JmsSession } from '../../jms/jms-client.ts';
 import type { Source } from '../clients/consumer.ts';
@@ -87,6 +89,34 @@ class Transactions {
     }
   }
 
+  /** Runs `fill` in an XA branch with two phases, so no outcome is in doubt. */
+  async runBranch(xa: XaSession, fill: () => Promise<void>): Promise<void> {
+    const [app, transaction] = [this.#app, this.#current];
+    const ask = async (call: 'prepare' | 'commit' | 'rollback', ...expected: readonly string[]): Promise<string> => {
+      let answer = '';
+      await app.risk(async () => (answer = await xa[call](transaction)));
+      if (!expected.includes(answer))
+        app.history.add({ type: 'refused', consumer: app.name, reason: `${answer} for ${call} of ${transaction}` });
+      return answer;
+    };
+    await xa.start(transaction);
+    const outcomes = [await outcomeOfCall(fill()), await outcomeOfCall(xa.end(transaction))];
+    const failures = outcomes.filter((outcome) => outcome !== 'ok');
+    for (const reason of failures.filter((failure) => !afterFailOver.test(failure)))
+      app.history.add({ type: 'refused', consumer: app.name, reason });
+    const vote = failures.length > 0 ? 'XA_RB' : await ask('prepare', 'XA_OK', 'XA_RDONLY', 'XA_RB');
+    this.#number++;
+    if (vote === 'XA_RDONLY') return;
+    if (vote !== 'XA_OK' || (app.disturbsItself && this.#number % rollbackEvery === 0)) {
+      await ask('rollback', 'XA_OK', ...(vote === 'XA_OK' ? [] : ['XAER_NOTA']));
+      return app.history.add({ type: 'aborted', transaction });
+    }
+    app.history.add({ type: 'committing', transaction });
+    await ask('commit', 'XA_OK');
+    app.history.add({ type: 'committed', transaction });
+    app.noteStep();
+  }
+
   async send(to: JavaDestination, channel: string): Promise<void> {
     const id = `${this.#app.name}.${this.#doubts}.${channel}-${this.#sends++}`;
     this.#app.history.add({ type: 'sent', id, channel, transaction: this.#current });
@@ -155,6 +185,25 @@ export function relay(input: Source, outputs: readonly Source[], workMs = 0): Wo
         }
       });
     });
+  };
+}
+
+/** Like `relay`, with one message in each XA branch. The application is its own transaction manager. */
+export function relayWithXa(input: Source, outputs: readonly Source[]): Work {
+  return async (app, client) => {
+    const xa = await XaSession.open(client);
+    const { session } = xa;
+    const consumer = await session.consumer(await find(session, input));
+    const to = await Promise.all(outputs.map(async (output) => find(session, output)));
+    const transactions = new Transactions(app, session);
+    await app.consume(async () =>
+      transactions.runBranch(xa, async () => {
+        const message = await consumer.receive(receiveMs);
+        if (message === null) return;
+        await transactions.receive(message, input.channel);
+        for (const [i, { channel }] of outputs.entries()) await transactions.send(to[i]!, channel);
+      }),
+    );
   };
 }
 

@@ -5,7 +5,7 @@ import type { Source } from '../clients/consumer.ts';
 import type { JmsAccess } from '../systems/system.ts';
 import { JmsApplication } from './jms-application.ts';
 import type { JmsPlan } from './jms-application.ts';
-import { listen, relay, request, respond, sendBatches, sendSingly, subscribeDurably } from './jms-work.ts';
+import { listen, relay, relayWithXa, request, respond, sendBatches, sendSingly, subscribeDurably } from './jms-work.ts';
 
 export interface JmsOptions {
   /** The time between two messages of a producer. */
@@ -41,6 +41,7 @@ export async function addJmsClients(
   for (const source of [input, events, requests, news]) clients.expect(source);
   add('jms.relay', relay(input, outputs));
   add('jms.pulling-relay', relay(input, outputs), { options: { 'prefetchPolicy.all': 0 } });
+  add('jms.xa-relay', relayWithXa(input, outputs), { isXa: true });
   add('jms.listener', listen(events));
   add('jms.subscriber', subscribeDurably(news), { clientId: 'jms.subscriber' });
   add('jms.responder', respond(requests, replies));
