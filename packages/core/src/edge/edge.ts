@@ -447,12 +447,10 @@ export class Edge {
 
   /**
    * Whether messages for `/topic/A::Q` must go to the topic of that name, and not to `/queue/A::Q`. This is the case if
-   * no client has bound the queue, or if some subscribers of the topic may not consume the queue: subscribers at nodes
-   * of earlier versions, and durable subscriptions.
+   * no client has bound the queue, or if the topic has a durable subscription, which does not consume the queue.
    */
   needsLiteralName(destination: string): boolean {
-    const { options, state } = this.#parts;
-    if (!hasFeature(options, 'qualifiedNames')) return true;
+    const { state } = this.#parts;
     if (state.declarations.bindingOf(inHostOf(destination, queueNamed(bareName(destination)))) === undefined)
       return true;
     for (const { queue, topic } of state.declarations.matching(destination))

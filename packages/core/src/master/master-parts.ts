@@ -1,7 +1,6 @@
 // Creates all parts of a mastership, and puts them into the order of a turn (ADR 0064).
 
 import { isStreamByPolicy } from '../model/stream-rules.ts';
-import { EarlyPublications } from '../upgrade/early-publications.ts';
 import { ClientIds } from './declarations/client-ids.ts';
 import { ConsumerRequests } from './declarations/consumer-requests.ts';
 import { DeclarationChanges } from './declarations/declaration-changes.ts';
@@ -165,7 +164,7 @@ function createContext(
 ): MasterContext {
   const { state, options, timers, now } = ports;
   const starts = new MastershipStarts(ports);
-  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.sequences.keys(), options));
+  const topicDispatcher = new TopicDispatcher();
   const advisories = new Advisories(ports, topicDispatcher, starts);
   const awaited = new AwaitedNodes(ports);
   const followUps = new FollowUps(ports.scheduler);

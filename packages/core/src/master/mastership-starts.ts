@@ -1,6 +1,5 @@
 import { writeMastershipStart } from '../model/commands/encoder.ts';
 import { joinHistoriesCommand, originOfRun } from '../model/commands/streams.ts';
-import { hasFeature } from '../model/features.ts';
 import type { MastershipStart } from '../state/replicated-state.ts';
 import type { MasterPorts } from './master-ports.ts';
 
@@ -52,8 +51,7 @@ export class MastershipStarts {
    */
   get #needsOrigin(): boolean {
     const { options, state } = this.#ports;
-    if (this.#entries.length > 0 || !hasFeature(options, 'historyOrigins') || !state.messages.streams.hasOrigin)
-      return false;
+    if (this.#entries.length > 0 || !state.messages.streams.hasOrigin) return false;
     return state.sequences.get(options.node)?.run !== options.run;
   }
 

@@ -39,6 +39,5 @@ export function copyMessage({ envelope, headerBlock, body, attributes }: NewMess
 
 /** Copies the bytes of a message that has to wait. */
 export function withCopiedBytes(message: EdgeMessage): EdgeMessage {
-  const hasBytes = message.type === 'publish' || message.type === 'deliverFromMemory';
-  return hasBytes ? { ...message, message: copyMessage(message.message) } : message;
+  return message.type === 'publish' ? { ...message, message: copyMessage(message.message) } : message;
 }

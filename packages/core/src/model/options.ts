@@ -32,10 +32,7 @@ export interface BrokerOptions {
   readonly wallMs: () => number;
   /** Milliseconds since an arbitrary start; never decreases. */
   readonly monotonicMs: () => number;
-  /**
-   * The feature level in use (ADR 0011). Below level 3, a member may run version 0.2.0 or older, and must understand
-   * every command, snapshot and message. The level can rise at any time, and nodes learn of it one after the other.
-   */
+  /** The feature level in use (ADR 0011). It can rise at any time, and nodes learn of it one after the other. */
   readonly featureLevel: () => number;
   /** For tests: each turn checks the turn lists (see `TurnList`), the state and the dispatcher (`InvariantChecks`). */
   readonly checksInvariants: boolean;

@@ -132,10 +132,6 @@ export function streamRefusal(destination: string, problem: string): Refusal {
   return { code: 'bad-destination', message: `${shortenName(destination)}: ${problem}` };
 }
 
-export function streamsUnavailable(destination: string): Refusal {
-  return streamRefusal(destination, 'streams need feature level 5: upgrade and start all members first');
-}
-
 /** `cause`: the refusal of the earlier message. Null: it is not known here, and the session's node adds it. */
 export function predecessorRefused(cause: Refusal | null = null): Refusal {
   const detail = cause === null ? '; send both again, in their order' : `: ${cause.message}`;

@@ -69,8 +69,6 @@ export interface ConsumerRequest {
  */
 export interface AttachedConsumer extends ConsumerRequest {
   readonly held: readonly number[];
-  /** Like `held`, for messages from `deliverFromMemory`. */
-  readonly heldInMemory: readonly number[];
 }
 
 /** The number of a node's subscribers to a topic or to a pattern of queues. */
@@ -191,14 +189,11 @@ export type NodeMessage =
    * 4.
    */
   | { readonly type: 'withdraw'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
-  /**
-   * Like `withdraw`, for messages that expired on their way to the client. Below feature level 4, it also replaces
-   * `withdraw`.
-   */
+  /** Like `withdraw`, for messages that expired on their way to the client. */
   | { readonly type: 'release'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
   /**
-   * A message for a topic's subscribers and the queues bound to the topic; from earlier versions also a non-persistent
-   * one for a queue. `from`: the session that sent it. `sender`: its client-id; empty: none.
+   * A message for a topic's subscribers and the queues bound to the topic.
+   * `from`: the session that sent it. `sender`: its client-id; empty: none.
    */
   | ({ readonly type: 'publish'; readonly from: SessionKey; readonly sender: string } & PublishedMessage)
   /**
@@ -221,10 +216,6 @@ export type NodeMessage =
    * The present master must not refuse them for any limit. Needs feature level 5.
    */
   | { readonly type: 'receipted'; readonly session: SessionKey; readonly number: number }
-  /** From earlier versions: replaces a `publish` to a queue that the previous master may have received. */
-  | { readonly type: 'skip'; readonly number: number }
-  /** Settles messages from `deliverFromMemory`. It takes effect at once and has no reply. */
-  | ({ readonly type: 'settleInMemory' } & Omit<SettlementGroup, 'destination' | 'error'>)
   /**
    * An event for subscribers to advisories. Sent once and only while the master asks for it (`advised`); lost if the
    * connection to the master breaks.
@@ -232,7 +223,7 @@ export type NodeMessage =
   | { readonly type: 'advisoryEvent'; readonly event: AdvisoryEvent }
   /**
    * The message can't be delivered to the consumer: it was removed, or its record can't be read. The prefetch window
-   * regains its capacity. `size`: only masters of version 0.1.0 need it.
+   * regains its capacity. `size`: no master reads it, but the frame has it.
    */
   | {
       readonly type: 'undeliverable';
@@ -296,8 +287,6 @@ export type MasterMessage =
     }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }
-  /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */
-  | { readonly type: 'queueHasVolatileMessages'; readonly queue: string }
   /**
    * The node handles it once it has applied the log up to `applied`. It then knows everything that was acknowledged
    * before it asked.
@@ -315,17 +304,6 @@ export type MasterMessage =
       readonly sizes: readonly number[];
       readonly counts: readonly number[];
     }
-  /**
-   * From earlier versions, which keep non-persistent queue messages in the master's memory: delivers one of them.
-   * `position`: see `isInMemory`. `epoch`: identifies the sequence of the node that received the message. `counts`: as in `deliver`.
-   */
-  | ({
-      readonly type: 'deliverFromMemory';
-      readonly consumer: ConsumerKey;
-      readonly position: number;
-      readonly counts: number;
-      readonly epoch: number;
-    } & PublishedMessage)
   | Publication
   /**
    * Asks whether the node has the master's topic messages up to `number` (`TopicDistribution`). The node handles it, and
@@ -350,14 +328,7 @@ export type MasterMessage =
    */
   | { readonly type: 'advised'; readonly on: boolean }
   /** The bytes that the node's unconfirmed SENDs may have at most; 0: none at present. `reason`: for people. */
-  | { readonly type: 'window'; readonly bytes: number; readonly reason: string }
-  /** For earlier versions: while `isFull`, they send non-persistent queue messages through the log. */
-  | { readonly type: 'memory'; readonly isFull: boolean };
-
-/** True for a position from `deliverFromMemory`: version 0.1.0 uses fractions, and later ones negative numbers. */
-export function isInMemory(position: number): boolean {
-  return position < 0 || !Number.isInteger(position);
-}
+  | { readonly type: 'window'; readonly bytes: number; readonly reason: string };
 
 /** The messages that concern the sessions of the node. */
 export type EdgeMessage = Exclude<MasterMessage, { type: 'time' }>;

@@ -59,7 +59,7 @@ class LinkedBench extends Bench {
     const route = { path: ['b'], origin: '', to: [], timestampMs: 500 };
     const whole = { destination: '/queue/q', ...newMessage(`m${number}`), ...route, ...message };
     const command = { type: 'takeOver', series: receivedSeries, number, settled: 0, refusal, message: whole } as const;
-    this.log.propose([receiveMessageCommand(command, whole.destination, this.now, true)]);
+    this.log.propose([receiveMessageCommand(command, whole.destination, this.now)]);
     return deliveries(this.rest());
   }
 

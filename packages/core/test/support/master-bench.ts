@@ -4,7 +4,6 @@ import { commandType } from '../../src/model/commands/format.ts';
 import { defaultBrokerOptions } from '../../src/index.ts';
 import type { MessageAttributes } from '../../src/model/attributes.ts';
 import type { AttachedConsumer, BrokerOptions, MasterMessage, NodeMessage, SettlementGroup } from '../../src/index.ts';
-import { hasFeature } from '../../src/model/features.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
 import type { DispatcherOptions } from '../../src/master/dispatch/dispatcher.ts';
 import { ExpiredCounts } from '../../src/master/queues/expired-counts.ts';
@@ -130,8 +129,7 @@ export class MasterBench {
     this.state.accounts.begin(new Map());
     beginStreams(this.state);
     this.state.messages.streams.offsets.origin = 'bench';
-    if (hasFeature(this.options, 'dispatchRanges'))
-      this.state.messages.dispatchRange.messages = this.options.rangeMessages;
+    this.state.messages.dispatchRange.messages = this.options.rangeMessages;
     this.mastership = this.#newMastership();
     this.apply();
   }

@@ -3,7 +3,7 @@ import type { NodeId, Timer, Clock, LogPosition } from '@lockstep/kernel';
 
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
-import { featureLevels, Replica } from '@lockstep/core';
+import { Replica } from '@lockstep/core';
 import { LiveSet } from '@lockstep/raft-log';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { exportBlocks } from '../export/export-blocks.ts';
@@ -63,11 +63,10 @@ export class BackupService {
    * master knows how far the log has come.
    */
   async begin(content: BackupContent = {}): Promise<Backup | null> {
-    const { node, requests, records, isMaster, isWitness } = this.#ports;
+    const { node, requests, isMaster, isWitness } = this.#ports;
     const { reply: applied, failure } = await requests.appliedPosition.ask();
     if (failure !== undefined) return null;
-    const isUnderstood = content.state !== true || records.level >= featureLevels.savedStates;
-    const other = (isMaster() && isUnderstood) || isWitness ? this.#bestOtherVoter() : null;
+    const other = isMaster() || isWitness ? this.#bestOtherVoter() : null;
     if (other !== null) return { from: other, blocks: this.#copyFrom(other, applied, content) };
     return isWitness ? null : { from: node, blocks: backupCopy(this.#ports, applied, content) };
   }
@@ -182,9 +181,7 @@ async function* backupCopy(
       voters,
       atMs: Math.floor(clock.wallMs()),
     };
-    // Below this feature level, older versions must be able to read the file, and they would report a saved state as
-    // damage.
-    const savesState = hasState && queue === undefined && records.level >= featureLevels.reconciliations;
+    const savesState = hasState && queue === undefined;
     const writer = { program: version, level: records.level };
     const restore = copy.restore((position) => live.retain(position));
     for (const chunk of replica.snapshot()) {

@@ -1,4 +1,4 @@
-import { featureLevels, readMessage } from '@lockstep/core';
+import { readMessage } from '@lockstep/core';
 import type { ComparisonQuery, Mastership, Replica } from '@lockstep/core';
 import { defaultHost, hostOf } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
@@ -13,7 +13,7 @@ export const comparedAtOnceMax = 500;
 export interface ComparisonServicePorts {
   readonly id: string;
   readonly broker: { readonly master: Pick<Mastership, 'queueAdmin'> | null; readonly replica: Pick<Replica, 'state'> };
-  readonly log: Pick<ReplicatedLog, 'level' | 'status' | 'readPayloads' | 'appliedHistory'>;
+  readonly log: Pick<ReplicatedLog, 'status' | 'readPayloads' | 'appliedHistory'>;
   readonly requests: NodeRequests;
   readonly hasHost: (host: string) => boolean;
 }
@@ -35,9 +35,8 @@ export class ComparisonService {
 
   async compare(query: ComparisonQuery | null): Promise<ComparisonOutcome> {
     const { log, requests } = this.#ports;
-    // A node that has just started knows neither the master nor the feature level.
+    // A node that has just started knows no master.
     if ((log.status.raft?.leader ?? null) === null) return noMaster;
-    if (log.level < featureLevels.reconciliations) return { done: true, basis: null, answers: null };
     return (await requests.comparison.ask(query)).reply ?? noMaster;
   }
 

@@ -55,7 +55,6 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     isMaster: () => broker.isMaster,
     disk: () => log.disk.usage,
     wake: () => runner.wake(),
-    level: () => log.level,
     hasHost,
   };
   const clients = new ClientService({
@@ -137,7 +136,6 @@ function createImportServices(
       indexBytesMax: options.limits.indexBytes,
       heapBytesMax: nodeLimits(options.limits).broker.heapBytesMax,
     },
-    level: () => log.level,
     hasHost,
     takeAnnouncedHosts: () => settings.takeAnnouncedHosts(),
     clusterId: () => log.status.clusterId,

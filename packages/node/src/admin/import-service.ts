@@ -1,4 +1,4 @@
-import { featureLevels, isReconciliationOrder, readMessage } from '@lockstep/core';
+import { isReconciliationOrder, readMessage } from '@lockstep/core';
 import { hasHostMark, hostOf, parseJsonOrNull } from '@lockstep/kernel';
 import type { ImportedMessage, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
@@ -18,8 +18,6 @@ interface ImportStart {
 export interface ImportServicePorts {
   /** See `NodeLinks.open`. */
   readonly openLinks: () => void;
-  /** The feature level in use. */
-  readonly level: () => number;
   readonly clusterId: () => string | null;
   /** Whether the settings in force have the virtual host. */
   readonly hasHost: (host: string) => boolean;
@@ -180,9 +178,7 @@ export class ImportService {
 
   /** Parses the order of a reconciliation. Returns a text with the reason if the order cannot be carried out. */
   #readOrder(text: string): ReconciliationOrder | string {
-    const { level, clusterId } = this.#ports;
-    if (level() < featureLevels.reconciliations)
-      return `a reconciliation needs feature level ${featureLevels.reconciliations}: upgrade and start all members first`;
+    const { clusterId } = this.#ports;
     const order = parseJsonOrNull(text);
     if (!isReconciliationOrder(order)) return '`reconciliation` is not as `lockstep reconcile` writes it';
     return order.clusterId === clusterId() ? order : 'the logs were compared with another cluster';
@@ -226,10 +222,6 @@ export class ImportService {
       }
       messages.origin = reader.origin;
       if (one === null) continue;
-      if (hasHostMark(one.queue) && this.#ports.level() < featureLevels.virtualHosts)
-        return refusal(
-          `virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`,
-        );
       if (hasHostMark(one.queue)) running.hosts.add(hostOf(one.queue));
       const failure =
         this.#findMissingHost(running) ??
@@ -270,11 +262,7 @@ export class ImportService {
   }
 
   async #prepareLinks(running: RunningImport): Promise<Failure | null> {
-    const { level, broker, openLinks } = this.#ports;
-    if (level() < featureLevels.reconciliations)
-      return refusal(
-        `messages for linked brokers need feature level ${featureLevels.reconciliations}: upgrade and start all members first`,
-      );
+    const { broker, openLinks } = this.#ports;
     if (!broker.replica.state.links.hasLinked) openLinks();
     return this.#until(running, () => broker.replica.state.links.hasLinked);
   }
@@ -283,10 +271,6 @@ export class ImportService {
     const { limits, broker, sendsRefused } = this.#ports;
     // This import has been voided, so a message added now would become a part of the next import.
     if (running.messages.isVoid) return interrupted;
-    if (message.attributes?.schedule?.named !== undefined && this.#ports.level() < featureLevels.namedSchedules)
-      return refusal(
-        `named schedules need feature level ${featureLevels.namedSchedules}: upgrade and start all members first`,
-      );
     const refused = sendsRefused();
     if (refused !== null) return refusal(refused);
     if (broker.replica.storeBytes > limits.storeBytesMax)

@@ -1,4 +1,4 @@
-import { featureLevels, forecastLosses } from '@lockstep/core';
+import { forecastLosses } from '@lockstep/core';
 import type { Access, LossForecast } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 
@@ -102,10 +102,8 @@ export class NodePreview {
   }
 
   #addFilterWarnings(changedFilters: ChangedFilters): void {
-    // A node of an earlier version has no text for the kind `filter`.
-    const kind = this.#parts.log.level >= featureLevels.filterPreviews ? 'filter' : 'link';
     for (const { link, warning } of changedFilters)
-      if (warning !== null) this.#effects.add({ kind, ...effectDefaults, link, reason: warning });
+      if (warning !== null) this.#effects.add({ kind: 'filter', ...effectDefaults, link, reason: warning });
   }
 
   /** Returns whether the client's next CONNECT would be refused, or would lead to another virtual host. */

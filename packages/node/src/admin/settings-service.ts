@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import type { LossForecast, Mastership, Replica, SettingsRevision } from '@lockstep/core';
 import { sleep } from '@lockstep/kernel';
 import type { Clock, NodeId } from '@lockstep/kernel';
@@ -9,7 +8,6 @@ import { settingsMs } from '../requests/node-requests.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { Declined, NodeAnswers } from '../requests/request-router.ts';
-import { formatList } from '../explain/wording.ts';
 import type { QueueWork } from './queue-work.ts';
 import { exceedsLoss, lossOf } from './settings-loss.ts';
 import type { NewRevision, SettingsChange } from './types.ts';
@@ -37,17 +35,10 @@ export interface SettingsServicePorts extends AskingNode {
   readonly countMessages: (host: string) => Promise<number>;
   /** See `EffectService.forecastLosses`. */
   readonly forecastLosses: (document: string) => Promise<LossForecast | null>;
-  /** The feature level in use. */
-  readonly level: () => number;
 }
 
 /** How long a request waits for a master, so that it outlasts a fail-over. */
 const masterWaitMs = 6000;
-/**
- * How long a change of the settings waits for the feature level. A new cluster raises its level with its first
- * election, and the change may arrive before that.
- */
-const levelWaitMs = 3000;
 const pollMs = 20;
 /**
  * How long the hosts that a dry run has proposed count as announced (`takeAnnouncedHosts`). This is longer than a
@@ -99,20 +90,8 @@ export class SettingsService {
   async readForChange(): Promise<
     SettingsRevision | { readonly why: 'refused' | 'no-leader'; readonly reason: string }
   > {
-    const { level, members, node, requests } = this.#ports;
-    const latest = await this.#retry(masterWaitMs, async () => {
-      const { reply } = await requests.readSettings.ask(null);
-      return reply?.[0] ?? (level() < featureLevels.settings && members().length > 0 ? 'unsupported' : null);
-    });
-    const hasLevel = await this.#retry(levelWaitMs, async () => level() >= featureLevels.settings || null);
-    if (hasLevel === null) {
-      const { missing } = await this.check('{}');
-      const others = members().filter(({ id }) => id !== node);
-      const late = missing.length > 0 ? missing : others.map(({ id }) => id);
-      const reason = `the broker can store settings once all members support feature level ${featureLevels.settings}, and level ${level()} is in use: ${late.length === 1 ? 'node' : 'nodes'} ${formatList(late)} ${late.length === 1 ? 'is' : 'are'} too old or down; upgrade or start ${late.length === 1 ? 'it' : 'them'}`;
-      return { why: 'refused', reason };
-    }
-    if (latest === 'unsupported') return this.readForChange();
+    const { readSettings } = this.#ports.requests;
+    const latest = await this.#retry(masterWaitMs, async () => (await readSettings.ask(null)).reply?.[0] ?? null);
     return latest ?? { why: 'no-leader', reason: 'no master answers: check the broker with `lockstep status`' };
   }
 
@@ -166,8 +145,8 @@ export class SettingsService {
 
   /** On the master. Declines if the outcome is unknown. */
   async #add(added: NewRevision): Promise<boolean | Declined> {
-    const { applied, level, replica } = this.#ports;
-    if (added.revision === applied.current.revision + 1 && level() >= featureLevels.settings) {
+    const { applied, replica } = this.#ports;
+    if (added.revision === applied.current.revision + 1) {
       // The node that asks may not know yet that one of the added hosts is still being removed.
       if (added.addedHosts?.some((host) => replica.removingHosts.includes(host)) === true) return false;
       if (!(await this.#propose(added))) return declined;

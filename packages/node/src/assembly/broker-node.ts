@@ -113,7 +113,6 @@ export class BrokerNode implements RunningNode {
     this.#hostLimits = new HostLimits({
       access,
       usageOf: (name) => this.#broker.replica.usageOf(name),
-      level: () => this.log.level,
     });
     this.#clients = new ClientServer(options, {
       hostLimits: this.#hostLimits,

@@ -139,9 +139,9 @@ const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'pull'
 const pullMark = 'pull';
 
 /**
- * Encodes a consumer's request. From feature level 8 on, the request can have a `client`. The frame then has an empty
+ * Encodes a consumer's request. The request can have a `client`. The frame then has an empty
  * text, the client and the destination, where it otherwise has only the destination. The number 0 stands for the client
- * `worker`, because no session has that key. From level 10 on, `pullMark` and `pull` can precede all that.
+ * `worker`, because no session has that key. `pullMark` and `pull` can precede all that.
  */
 function consumerRequest<Rest>(
   rest: FrameField<Rest>,
@@ -171,12 +171,21 @@ function consumerRequest<Rest>(
   };
 }
 
-const attachedConsumer: FrameField<AttachedConsumer> = consumerRequest(
-  struct({ ...consumerTerms, held: numbers, heldInMemory: list(float) }),
-);
+/** An empty list follows the positions, because version 0.10.0 reads a second list there. */
+const held: FrameField<readonly number[]> = {
+  write(out, positions) {
+    numbers.write(out, positions);
+    numbers.write(out, []);
+  },
+  read(frame) {
+    const positions = numbers.read(frame);
+    return numbers.read(frame).length === 0 ? positions : frame.invalidate(positions);
+  },
+};
+const attachedConsumer: FrameField<AttachedConsumer> = consumerRequest(struct({ ...consumerTerms, held }));
 const subscribeType: FrameField<'subscribe'> = { write() {}, read: () => 'subscribe' };
 const texts = list(text);
-/** From feature level 7 on, an empty text and the selectors can precede the topic. */
+/** An empty text and the selectors can precede the topic. */
 const interest: FrameField<TopicInterest> = {
   write(out, { topic, consumers, selectors }) {
     if (selectors !== undefined) {
@@ -246,8 +255,6 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   undeliverable: [11, { consumer: number, position: number as unknown as FrameField<LogPosition>, size: number }],
   release: [12, { consumer: number, positions: numbers }],
   sync: [13, { number }],
-  skip: [14, { number }],
-  settleInMemory: [15, { consumer: number, outcome, delayMs: floatOr(undefined), positions: list(float) }],
   advisoryEvent: [16, { event }],
   ownerConnected: [17, { consumer: number }],
   unbind: [20, { number, queue: text }],
@@ -281,11 +288,8 @@ const fromMaster = codecOf<MasterMessage>({
   published: [39, { number, refusal }],
   window: [40, { bytes: float, reason: text }],
   synced: [41, { number, applied: number }],
-  deliverFromMemory: [42, { consumer: number, position: float, counts: number, epoch: number, ...published }],
-  memory: [43, { isFull: flag }],
   advised: [44, { on: flag }],
   contested: [45, { consumer: number }],
-  queueHasVolatileMessages: [46, { queue: text }],
   unbound: [50, { number, refusal }],
   time: [51, { timeMs: float }],
   confirm: [60, { number, applied: number }],

@@ -1,4 +1,4 @@
-import { featureLevels, openAccess } from '@lockstep/core';
+import { openAccess } from '@lockstep/core';
 import type { AccessControl } from '@lockstep/core';
 import { formatAddress } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
@@ -64,10 +64,6 @@ export class OpenWireClients {
     return new OpenWireConnection(connection, {
       ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
       hasPlainReplyAddresses: () => runner.hasFeature('plainReplyAddresses'),
-      findObstacle: () =>
-        runner.hasFeature('rollbacks')
-          ? null
-          : `JMS clients need feature level ${featureLevels.rollbacks}. Upgrade and start all members first.`,
       adviceFor: (protocol) =>
         protocol === 'tls' ? 'it has no TLS, which needs a listener `openwires`' : this.#adviceFor(protocol),
     });

@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import type { AccessControl, Admission, Mastership, MessageTotals } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
 import type { AlarmCondition } from '../alarms/types.ts';
@@ -17,8 +16,6 @@ export interface HostView extends MessageTotals {
 export interface HostLimitsPorts {
   readonly access: Pick<NodeAccess, 'virtualHosts'> | undefined;
   readonly usageOf: (host: string) => MessageTotals;
-  /** The feature level in use. */
-  readonly level: () => number;
 }
 
 /**
@@ -110,10 +107,6 @@ export class HostLimits {
   }
 
   #findRefusal(host: string): Admission | null {
-    if (host !== defaultHost && this.#ports.level() < featureLevels.virtualHosts) {
-      const message = `CONNECT: virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`;
-      return { outcome: 'refused', code: 'unsupported', message };
-    }
     const { maxConnections } = this.#limitsOf(host);
     if (maxConnections === 0 || (this.#connections.get(host) ?? 0) < maxConnections) return null;
     const message = `CONNECT: virtual host ${host} has reached its limit of ${maxConnections} connections at this node (maxConnections)`;

@@ -1,4 +1,4 @@
-import { featureLevels, Replica } from '@lockstep/core';
+import { storedFormats, Replica } from '@lockstep/core';
 import type { Broker, SettingsRevision } from '@lockstep/core';
 import { decodeText, DiskError } from '@lockstep/kernel';
 import type { Disk, Logger, NodeId, Timer } from '@lockstep/kernel';
@@ -158,7 +158,7 @@ export class AppliedSettings {
   begin(status: () => ReplicatedLogStatus): void {
     this.#level = () => status().level;
     const { raft, level } = status();
-    if (level < featureLevels.settings && (raft?.lastIndex ?? 0) > 0) this.#isKnown = true;
+    if (level < storedFormats.levels['settings']! && (raft?.lastIndex ?? 0) > 0) this.#isKnown = true;
     this.update();
   }
 
@@ -236,7 +236,7 @@ export class AppliedSettings {
    */
   #restoreLost(): void {
     const { master, mastershipNumber } = this.#broker;
-    if (!master?.queueAdmin || mastershipNumber === this.#restoredIn || this.#level() < featureLevels.settings) return;
+    if (!master?.queueAdmin || mastershipNumber === this.#restoredIn) return;
     this.#restoredIn = mastershipNumber;
     // This method is called while the log applies entries, so the proposal waits for the next turn.
     this.#options.clock.atNextTurn(() => {

@@ -1,4 +1,4 @@
-import { discardCommand, featureLevels, Replica, storedFormats, toUncommitted } from '@lockstep/core';
+import { discardCommand, Replica, storedFormats, toUncommitted } from '@lockstep/core';
 import type { LogLosses, Ranges } from '@lockstep/core';
 import type { Clock, LogPosition } from '@lockstep/kernel';
 import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
@@ -24,6 +24,9 @@ export interface RecoveryLosses extends LogLosses {
 /** What `restore`, `recover` and `import` assume: the end of the log is lost, and the data may be a copy. */
 export const lossesOfCopy: RecoveryLosses = { isEndLost: true, records: new Set(), mayBeCopy: true };
 
+/** A log below this feature level has no history of recoveries, so a takeover notes no succession in it. */
+const successionLevel = 6;
+
 /**
  * The state machine with which a takeover, `recover` and `repair` continue a log that has lost something. In its
  * snapshot, links have a new incarnation, and messages that a consumer may have had are marked as redelivered.
@@ -48,7 +51,7 @@ export function createRecoveryMachine(
       return commands.length;
     },
     loseEnd: (missing, position, records, former) => {
-      if (former !== null && former.level >= featureLevels.reconciliations) {
+      if (former !== null && former.level >= successionLevel) {
         const { clusterId, position: last, term, live } = former;
         const emptyEnd = findEmptyEnd(replica, known.committedIndex ?? extent.committedIndex, last);
         const notes = { ...(uncommitted && { uncommitted }), ...(emptyEnd && { emptyEnd }) };

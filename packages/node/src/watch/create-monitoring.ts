@@ -1,4 +1,4 @@
-import { featureLevels, policyDestinationOf } from '@lockstep/core';
+import { policyDestinationOf } from '@lockstep/core';
 import { isDefaultDeadLetterQueue, isNamedDestination, topicOfRetained } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
@@ -195,7 +195,7 @@ function createSpaceCheck({ options, log, broker, voterDisks }: NodeParts): Alar
     const role = !broker.isMaster ? 'slave' : log.otherStateHolders.length === 0 ? 'alone' : 'master';
     const ofDisk = isRefusing ? [] : diskAlarms(log.disk.state, role);
     const findings = [...ofDisk, ...fullSlaveAlarms(voterDisks.fullSlaves), ...ofStore];
-    return log.level >= featureLevels.stallAlarms ? largest.addTo(findings) : findings;
+    return largest.addTo(findings);
   };
 }
 

@@ -25,8 +25,6 @@ export interface OpenWireOptions {
   readonly log: Logger;
   /** Not called before `Connection.start`. */
   readonly serving: () => ServingConnection;
-  /** Why the broker cannot serve JMS clients now; null: it can. */
-  readonly findObstacle: () => string | null;
   /** Whether every node knows the temporary destinations that clients name as ordinary queues and topics. */
   readonly hasPlainReplyAddresses: () => boolean;
   /** Says where a client of that protocol must connect, for the log. */

@@ -241,9 +241,7 @@ export class OpenWireTranslator {
   }
 
   #open(login: Structure<'ConnectionInfo'>, connected: Frame): void {
-    const { limits, clock, budget, serving, findObstacle, hasPlainReplyAddresses } = this.#options;
-    const obstacle = findObstacle();
-    if (obstacle !== null) return this.#refuseClient(new JmsRefusal('unsupported', obstacle), login);
+    const { limits, clock, budget, serving, hasPlainReplyAddresses } = this.#options;
     const { stomp, client } = this;
     const { isRestricted } = serving();
     const { isFaultTolerant, isReconnect } = login;

@@ -29,8 +29,6 @@ export class DriverContext {
   readonly members: MemberDirectory;
   /** The feature levels that this node supports. */
   readonly levels: FeatureLevelRange;
-  /** The feature levels that other members have announced (`Cluster`). */
-  readonly announcedLevels: Map<NodeId, FeatureLevelRange> = new Map();
   /** Null until the listener is open (`Cluster`). */
   transport: PeerTransport | null = null;
   /** Null until this node is a member (`start`). */
@@ -113,6 +111,11 @@ export class DriverContext {
   /** This node may not serve. */
   get isFenced(): boolean {
     return this.isSiteFenced || this.isGated;
+  }
+
+  /** The feature level in use is too low for this node to serve. A leader raises it (`MembershipDriver.raiseLevel`). */
+  get isBelowFloor(): boolean {
+    return this.members.level < this.levels.min;
   }
 
   /** See `ReplicatedLog.leading`. */

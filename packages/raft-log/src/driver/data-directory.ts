@@ -10,6 +10,7 @@ import type { Storage } from './storage/storage.ts';
 import { HistoryFile } from './storage/history-file.ts';
 import { openStorage } from './storage/index.ts';
 import type { StateMachine } from './types.ts';
+import { checkHeldLevel } from './upgrade/old-levels.ts';
 
 /** Disk space reserved for operations that must continue when the disk is full. */
 const reservedSegments = 2;
@@ -26,7 +27,7 @@ export interface DataDirectory {
 
 /**
  * Opens this node's data directory, recovers the log, and restores the state machine from the newest snapshot.
- * @throws ForeignDataError, NewerFormatError, CorruptionError, DiskError
+ * @throws ForeignDataError, HeldLevelError, NewerFormatError, CorruptionError, DiskError
  */
 export async function openDataDirectory(
   options: ReplicatedLogOptions,
@@ -35,6 +36,7 @@ export async function openDataDirectory(
   const { log, clock } = options;
   const { segmentBytes, fsync, cacheBytes } = settings;
   const disk = await ReservedDisk.open(options.disk, log, reservedSegments * segmentBytes);
+  const levels = capLevels(options.levelMax ?? null);
   const storage = await openStorage({
     disk,
     log,
@@ -44,12 +46,13 @@ export async function openDataDirectory(
     cacheBytes,
     lostEnd: options.recoveryMachine === undefined ? 'refuse' : 'accept',
     machine: options.machine.formats ?? null,
-    levelMax: capLevels(options.levelMax ?? null).max,
+    levelMax: levels.max,
     program: options.program ?? null,
     checksInvariants: options.checksInvariants ?? false,
   });
   let history: HistoryFile | null = null;
   try {
+    if (options.holdsLevel === true) checkHeldLevel(storage.recovered, levels.min);
     history = await HistoryFile.open({ disk, clock, fsync }, storage.recovered);
     return { disk, storage, history, live: await recoverState(options, storage) };
   } catch (error) {

@@ -2,10 +2,8 @@
  * A range of feature levels: what the members of a cluster may use with each other. The level in use never falls,
  * because the log contains entries of its kind.
  *
- * Level 1: the first version. Level 2: the configuration is in the log (members can be added and removed; learners and
- * witnesses), and live records are transferred separately from snapshots. Levels 3 to 11 belong to the state machine,
- * except `removalHistoryLevel`, `standbyLevel` and `conditionLevel`. The configuration entry holds the level in use;
- * without such an entry it is 1.
+ * The configuration entry holds the level in use; without such an entry it is 1. `min` is the lowest level at which a
+ * program serves. A leader that finds a lower one raises it first (ADR 0072).
  */
 export interface FeatureLevelRange {
   readonly min: number;
@@ -15,20 +13,8 @@ export interface FeatureLevelRange {
 /** From this level on, configurations are entries of the log. */
 export const configurationLevel = 2;
 
-/** From this level on, live records are transferred separately from snapshots. */
-export const recordsLevel = 2;
-
-/** A program that supports this level reads the history in the refusal of a removed member. */
-export const removalHistoryLevel = 5;
-
-/** From this level on, a configuration can have standby members. */
-export const standbyLevel = 5;
-
-/** A program that supports this level sends a `NodeCondition`, whichever level is in use. */
-export const conditionLevel = 8;
-
 /** The levels that this program supports. */
-export const supportedLevels: FeatureLevelRange = { min: 1, max: 11 };
+export const supportedLevels: FeatureLevelRange = { min: 10, max: 11 };
 
 /** This program's levels up to `cap`, as an older program would announce them; null: all. */
 export function capLevels(cap: number | null): FeatureLevelRange {
@@ -47,9 +33,6 @@ export function explainLevelRefusal(theirs: FeatureLevelRange, ours: FeatureLeve
   }
   if (theirs.min > ours.max) {
     return `it requires feature level ${theirs.min}, and this node supports levels up to ${ours.max}: this node needs a newer program`;
-  }
-  if (theirs.max < ours.min) {
-    return `it supports feature levels up to ${theirs.max}, and this node requires level ${ours.min}: it needs a newer program`;
   }
   return null;
 }

@@ -6,8 +6,8 @@ import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './names/temporary-destinations.ts';
 import { OpenTransactions } from './transactions/transaction.ts';
-import { featureLevels, findDenied, fullAccess, isHiddenTopic, withExistingQueues } from '@lockstep/core';
-import type { Access, ConnectCredentials, Action, Feature, Plan, PullWait, StatisticsSource } from '@lockstep/core';
+import { findDenied, fullAccess, isHiddenTopic, withExistingQueues } from '@lockstep/core';
+import type { Access, ConnectCredentials, Action, Plan, PullWait, StatisticsSource } from '@lockstep/core';
 import type { ExchangeNames, InputBudget, Random, SessionId } from '@lockstep/kernel';
 import type { ErrorCode, Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
@@ -17,7 +17,7 @@ import type { BrokerIdentity } from './connect.ts';
 import type { StompLimits } from './limits.ts';
 import type { Subscription } from './subscribe/subscription.ts';
 import { HostBroker } from './names/host-broker.ts';
-import { belowFeatureLevel, FrameError } from './frame-error.ts';
+import { FrameError } from './frame-error.ts';
 import type { SessionBroker } from './names/host-broker.ts';
 
 export interface SessionOptions {
@@ -179,12 +179,6 @@ export class SessionContext {
     const token = this.unanswered.add('SUBSCRIBE', subscription.destination, receipt, 0);
     if (wait !== 'again') subscription.lastPull = token;
     this.broker.submit({ type: 'pull', session: this.id, token, subscription: subscription.number, wait });
-  }
-
-  /** Returns the error for a header that needs a feature which is not in use yet; otherwise null. */
-  refuseUnsupported(feature: Feature, command: string, header: string): FrameError | null {
-    if (this.broker.hasFeature(feature)) return null;
-    return belowFeatureLevel(command, `${header} needs feature level ${featureLevels[feature]}`);
   }
 
   /** Counts the session of a restricted user, or returns the reason to refuse it. */

@@ -256,7 +256,7 @@ export class Session {
     if (refusal !== null) return this.finish(refusal, request.receipt);
     this.#isAttached = true;
     context.events.onAttached?.();
-    if (request.continuesAfterRefusals && context.broker.hasFeature('independentRequests')) {
+    if (request.continuesAfterRefusals) {
       context.completions = new Map();
       context.broker.submit({ type: 'beginIndependent', session: context.id });
     }
@@ -438,7 +438,7 @@ export class Session {
     const { broker, id: session, unanswered } = this.context;
     const { failed = null, refusal } = this.#ending ?? {};
     if (failed !== null && failed !== 'oldest') {
-      const error = toSettlementError(this.context, this.#toClientText(refusal!.message));
+      const error = toSettlementError(this.#toClientText(refusal!.message));
       const { subscription, tag } = failed;
       const settlement = { subscription: subscription.number, outcome: 'requeue', tags: [tag], ...error } as const;
       broker.submit({ type: 'settle', session, token: unanswered.add('NACK', '', undefined, 0), settlement });
@@ -560,7 +560,7 @@ export class Session {
     this.#connecting = null;
     context.clientId = request.clientId;
     const limits = context.continuesAfterRefusals ? context.limits : null;
-    const mayUseKeys = context.restricted === null && context.broker.hasFeature('keys');
+    const mayUseKeys = context.restricted === null;
     writeConnected(context.writer, request, context.id, this.#options.self, limits, mayUseKeys);
     context.events.onConnected?.(request.heartBeat);
   }

@@ -1,7 +1,5 @@
 import {
   hasBareName,
-  hasHostMark,
-  hostOf,
   isDurableQueue,
   isNamedDestination,
   isReadableLength,
@@ -10,9 +8,7 @@ import {
   isTopic,
 } from '@lockstep/kernel';
 import { isComposite, splitComposite } from '../../model/destinations/composite.ts';
-import { hasFeature } from '../../model/features.ts';
-import { receiversOf, replacesOldest } from '../../state/streams/stream-growth.ts';
-import { badDestination, hostFull, requestTooLarge, storeFull, tooLarge, witnessLimit } from '../../model/refusals.ts';
+import { badDestination, requestTooLarge, storeFull, tooLarge, witnessLimit } from '../../model/refusals.ts';
 import type { NewMessage, Refusal } from '../../model/requests.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import { messageCommandBytesMax } from '../nodes/proposal-sequence.ts';
@@ -26,14 +22,13 @@ interface SendTarget {
   readonly destination: string;
   readonly kind: 'queue' | 'topic' | 'composite' | 'invalid';
   /** It is in a virtual host other than the default one. */
-  readonly isHosted: boolean;
 }
 
 /** Checks the destinations and sizes of messages that clients send. */
 export class RequestLimits {
   readonly #context: EdgeContext;
   /** The last result of `describe`. Consecutive messages mostly have the same destination. */
-  #last: SendTarget = { destination: '', kind: 'invalid', isHosted: false };
+  #last: SendTarget = { destination: '', kind: 'invalid' };
 
   constructor(context: EdgeContext) {
     this.#context = context;
@@ -45,7 +40,6 @@ export class RequestLimits {
       this.#last = {
         destination,
         kind: isSendable(destination) ? kind : 'invalid',
-        isHosted: hasHostMark(destination),
       };
     }
     return this.#last;
@@ -60,20 +54,6 @@ export class RequestLimits {
     if (bytes > messageBytesMax) return tooLarge(destination, bytes, messageBytesMax);
     const commandBytes = addedBytesMax + messageCommandBytesMax(destination, message);
     return commandBytes > commandBytesMax ? tooLarge(destination, commandBytes, commandBytesMax) : null;
-  }
-
-  /**
-   * A master of version 0.4.0 leaves `maxBytes` of virtual hosts to the nodes. Later masters check this limit
-   * themselves.
-   */
-  refusalOfHost(destination: string, { headerBlock, body, attributes }: NewMessage): Refusal | null {
-    const { state, options } = this.#context;
-    if (!this.describe(destination).isHosted || hasFeature(options, 'hostAdmission')) return null;
-    const [host, size] = [hostOf(destination), headerBlock.length + body.length];
-    if (state.costs.ofHost(host).bytes + size <= options.hostBytesMax(host)) return null;
-    const grows = (part: string): boolean =>
-      receiversOf(state, options, part).length > 0 && !replacesOldest(state, options, part, size);
-    return attributes?.schedule || splitComposite(destination).some(grows) ? hostFull(host, 'maxBytes') : null;
   }
 
   /**

@@ -3,7 +3,6 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import { isAuxiliaryKey, requestedDeclaration } from '../../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../../model/copy-bytes.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
-import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import { overloaded } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
@@ -113,7 +112,7 @@ export class MasterAttachment {
       // This `confirm` waits for topic messages in the log, which later messages must not overtake. The later messages
       // are not confirmed yet, so they will be sent again.
       if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
-      // Below feature level 3, the next master does not repeat `publish` and `published`, so they are handled now.
+      // These are handled now, because the next master does not repeat all of them, such as advisories.
       if (message.type === 'publish') topicMessages.publish(message, true);
       else if (message.type === 'published')
         this.#sessions.completePublications(message.number, message.refusal, effects);
@@ -155,9 +154,8 @@ export class MasterAttachment {
 
   /** Tells the master this node's memory pressure. After each attachment, the master assumes that there is none. */
   reportPressure(): void {
-    const { options, outbox, freeze, refusesConsumers } = this.#parts;
-    if (hasFeature(options, 'memoryPressure'))
-      outbox.send({ type: 'pressure', freezesWindows: freeze.isOn, refusesConsumers });
+    const { outbox, freeze, refusesConsumers } = this.#parts;
+    outbox.send({ type: 'pressure', freezesWindows: freeze.isOn, refusesConsumers });
   }
 
   /** The number of the last command that the log has completed of this node's sequence. */
@@ -217,13 +215,8 @@ export class MasterAttachment {
         this.#parts.turnBudget.spend(message.consumers.length);
         if (this.isAccepted) this.#deliver(message, effects);
         return;
-      case 'deliverFromMemory':
-        if (this.isAccepted) consumers.deliverFromMemory(message, effects);
-        return;
       case 'accepted':
         if (this.isAccepted) this.#parts.sequence.handleAccepted(message.number, effects);
-        return;
-      case 'memory':
         return;
       case 'publish':
         return this.#parts.topicMessages.publish(message, owned);
@@ -237,9 +230,6 @@ export class MasterAttachment {
         return answer(this.#parts.topicRequests.take(message.topic), null, effects);
       case 'unbound':
         return answer(this.#parts.unbindings.take(message.number), message.refusal, effects);
-      case 'queueHasVolatileMessages':
-        state.messages.newlyNonEmpty?.add(message.queue);
-        return;
       case 'synced':
         return localCopies.handleSynced(message.number, effects);
       case 'revoked':

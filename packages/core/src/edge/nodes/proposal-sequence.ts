@@ -18,7 +18,6 @@ import type { PendingPublication, PublishRequest } from '../topics/pending-publi
 import type { PendingSettlements } from '../queues/queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from '../sessions/edge-session.ts';
 import type { Sent, TopicPublication } from '../sessions/send-routing.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** Maximum size of the other fields of a message command: version, types and six numbers. */
 const messageHeadBytesMax = 64;
@@ -289,8 +288,7 @@ export class ProposalSequence {
    * RECEIPT, because the previous master has accepted them (`EarlySend`), the new master must accept them too.
    */
   #reportSessions(from: number, publications: readonly PendingPublication[]): void {
-    const { options, outbox } = this.#context;
-    if (!hasFeature(options, 'gapReports')) return;
+    const { outbox } = this.#context;
     const sessions = new Set<EdgeSession | null>(publications.map(({ request }) => request.session));
     for (let i = 0; i < this.size; i++) {
       const proposal = this.#inFlight.at(i)!;
@@ -299,7 +297,7 @@ export class ProposalSequence {
     for (const session of sessions) {
       if (session === null) continue;
       if (session.continuity === 'gap') outbox.send({ type: 'refusedSession', session: session.key });
-      if (session.lastReceipted >= from && hasFeature(options, 'receiptedSends'))
+      if (session.lastReceipted >= from)
         outbox.send({ type: 'receipted', session: session.key, number: session.lastReceipted });
     }
   }
@@ -360,7 +358,7 @@ export class ProposalSequence {
     const { terms, timestampMs } = this.#runOf(session, destination);
     const { name, timeToLiveMs } = terms;
     let attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
-    if (attributes?.key?.action === 'remove' && hasFeature(this.#context.options, 'removalIds'))
+    if (attributes?.key?.action === 'remove')
       attributes = { ...attributes, key: { ...attributes.key, alwaysLeavesId: true } };
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;

@@ -11,7 +11,6 @@ import { DestinationIndex } from '../../model/destinations/destination-index.ts'
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
-import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { TopicInterest } from '../../protocol/messages.ts';
@@ -168,8 +167,7 @@ export class MultiQueueSubscriptions {
       consumers += count;
       length += selector === '' ? Infinity : selector.length;
     }
-    const selects =
-      consumers > 0 && length <= selectorsLengthMax && hasFeature(this.#context.options, 'patternSelectors');
+    const selects = consumers > 0 && length <= selectorsLengthMax;
     return { topic: pattern, consumers, ...(selects && { selectors: [...bySelector.keys()] }) };
   }
 

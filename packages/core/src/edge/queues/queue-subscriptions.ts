@@ -5,17 +5,14 @@ import { unpackDelivery, unseenDelivery } from '../../model/packed-delivery.ts';
 import { isLastDelivery } from '../../state/queues/last-delivery.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { SubscriptionDetails } from '../../model/status.ts';
-import { isInMemory } from '../../protocol/messages.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import { QueueSubscription } from './queue-subscription.ts';
 import type { NewConsumer, PendingSettlements } from './queue-subscription.ts';
-import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import type { SettlementBatch } from './settlement-batch.ts';
 import type { EdgeSession } from '../sessions/edge-session.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { policyDestinationOf } from '../../model/destination-policy.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /**
  * Queue subscriptions of this node's sessions with their unacknowledged messages. An ended subscription stays until its
@@ -72,7 +69,7 @@ export class QueueSubscriptions {
     pulls,
   }: QueueSubscription): Pick<ConsumerRequest, 'client' | 'pull'> {
     const pull = pulls === null ? {} : { pull: pulls.key };
-    if (!acknowledges || !hasFeature(this.#context.options, 'consumerClients')) return pull;
+    if (!acknowledges) return pull;
     return { client: isWorker ? 'worker' : session.key, ...pull };
   }
 
@@ -238,9 +235,8 @@ export class QueueSubscriptions {
 
   /** The master has accepted the attachment and ignores numbers up to `through`. */
   handleAttached(through: number): void {
-    const type = hasFeature(this.#context.options, 'withdrawals') ? 'withdraw' : 'release';
     for (const { number, consumer, positions } of this.#settledSinceAttach ?? []) {
-      if (number <= through) this.#context.outbox.send({ type, consumer, positions });
+      if (number <= through) this.#context.outbox.send({ type: 'withdraw', consumer, positions });
     }
     this.#settledSinceAttach = null;
   }
@@ -290,10 +286,9 @@ export class QueueSubscriptions {
       consumer.isEndConfirmed = false;
       consumer.voidUnwritten();
       const held = consumer.listForMaster(this.#context.state.queues.get(destination)?.list);
-      const heldInMemory = [...consumer.ledger.keys()].filter(isInMemory);
       const [messages, window] = hasLeft || consumer.isDraining ? [0, 0] : [prefetchMessages, consumer.window];
       const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
-      listed.push({ consumer: key, ...request, ...this.#describeClient(consumer), held, heldInMemory });
+      listed.push({ consumer: key, ...request, ...this.#describeClient(consumer), held });
       if (hasLeft) this.#ended.push(consumer);
     }
     return listed;
@@ -365,25 +360,6 @@ export class QueueSubscriptions {
   #isLast({ destination, attributes }: QueueSubscription, { list }: Queue, deliveryCount: number): boolean {
     const policy = this.#context.options.policyOf(destination);
     return isLastDelivery(destination, list, deliveryCount, policy, attributes?.maxDeliveries ?? policy.maxDeliveries);
-  }
-
-  /** Delivers a message from a master of an earlier version, if the subscription is open. */
-  deliverFromMemory(message: Extract<MasterMessage, { type: 'deliverFromMemory' }>, effects: BrokerEffect[]): void {
-    const { consumer: key, position, counts, epoch, number } = message;
-    const consumer = this.#byKey.get(key);
-    // The master returns the message to the queue when it learns that the subscription has ended.
-    if (consumer === undefined || !consumer.isOpen) return;
-    const { session, subscription, parent } = consumer;
-    const tag = parent === null ? position : parent.nextTag();
-    consumer.noteWritten(tag, position, unpackDelivery(counts).deliveryCount, null);
-    effects.push({
-      type: 'deliver',
-      session: session.id,
-      subscription,
-      tag,
-      message: toTopicDelivery(epoch, number, message),
-      ...unpackDelivery(counts),
-    });
   }
 
   /** Describes the open subscriptions to that queue; null: to all queues. */

@@ -1,10 +1,8 @@
-import { isInMemory } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession } from '../sessions/edge-session.ts';
 import type { ProposalSequence } from '../nodes/proposal-sequence.ts';
 import { isLimited } from '../limits/queue-capacity.ts';
 import type { PendingSettlements, QueueSubscription, LedgerAction } from './queue-subscription.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /**
  * Maximum positions per settle command. The command is applied in one turn and stays far below 1 MiB, however scattered
@@ -37,12 +35,12 @@ export class SettlementBatch {
 
   /** Settles those of the messages that are in the consumer's ledger. True: some of them go through the log. */
   add(consumer: QueueSubscription, requested: LedgerAction, positions: readonly number[]): boolean {
-    const known = hasFeature(this.#context.options, 'accounts') ? requested : toEarlierAction(requested);
-    const action = this.#countingOnce(consumer, known, positions);
+    const action = this.#countingOnce(consumer, requested, positions);
     let group: PendingSettlements | null = null;
     for (const position of positions) {
-      const count = this.#take(consumer, action, position);
+      const count = consumer.ledger.get(position);
       if (count === undefined) continue;
+      consumer.ledger.delete(position);
       if (group === null || group.positions.length === positionsMax) group = this.#openGroup(consumer, action);
       group.positions.push(position);
       group.counts.push(count);
@@ -62,12 +60,9 @@ export class SettlementBatch {
    * otherwise take the client for stalled: the client must work through the lost deliveries before it reaches those
    * that it still holds.
    */
-  #reportLate({ key, isOpen, acknowledges, attributes }: QueueSubscription): void {
-    const { options, outbox } = this.#context;
-    const isTimed = (attributes?.ackTimeoutMs ?? 0) > 0 && hasFeature(options, 'workers');
-    // Another subscription of the connection may have a timeout.
-    const concernsOthers = acknowledges && hasFeature(options, 'consumerClients');
-    if (isOpen && (isTimed || concernsOthers)) outbox.send({ type: 'settledLate', consumer: key });
+  #reportLate({ key, isOpen, acknowledges }: QueueSubscription): void {
+    // Even without a timeout of its own: another subscription of the connection may have one.
+    if (isOpen && acknowledges) this.#context.outbox.send({ type: 'settledLate', consumer: key });
   }
 
   /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */
@@ -141,18 +136,7 @@ export class SettlementBatch {
     const counts = action.outcome === 'requeue' || action.outcome === 'rollback';
     if (!counts || !consumer.attributes?.ackTimeoutMs) return action;
     const list = this.#context.state.queues.get(consumer.destination)?.list;
-    return positions.some((one) => isInMemory(one) || consumer.holds(list, one)) ? action : { outcome: 'return' };
-  }
-
-  /** Removes the message from the ledger, and returns its entry; undefined: there is nothing to log. */
-  #take({ ledger, key }: QueueSubscription, { outcome, delayMs }: LedgerAction, position: number): number | undefined {
-    const count = ledger.get(position);
-    if (count === undefined) return undefined;
-    ledger.delete(position);
-    if (!isInMemory(position)) return count;
-    // A master of an earlier version has the message in its memory alone.
-    this.#context.outbox.send({ type: 'settleInMemory', consumer: key, outcome, delayMs, positions: [position] });
-    return undefined;
+    return positions.some((one) => consumer.holds(list, one)) ? action : { outcome: 'return' };
   }
 
   #openGroup(consumer: QueueSubscription, action: LedgerAction): PendingSettlements {
@@ -167,10 +151,4 @@ export class SettlementBatch {
     if (this.#groups.push(group) === 1) this.#context.turns.add(this);
     return group;
   }
-}
-
-/** Returns the nearest action that a master below feature level 5 knows. */
-function toEarlierAction(action: LedgerAction): LedgerAction {
-  if (action.outcome === 'auto-ack') return { outcome: 'ack' };
-  return action.outcome === 'lost' ? { outcome: 'requeue' } : action;
 }

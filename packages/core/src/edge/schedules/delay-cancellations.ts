@@ -1,6 +1,5 @@
 import { isScheduleQueue } from '@lockstep/kernel';
 import type { BrokerEffect } from '../../model/effects.ts';
-import { hasFeature } from '../../model/features.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import type { Request } from '../../model/requests.ts';
 import type { EdgeContext } from '../edge-context.ts';
@@ -104,7 +103,6 @@ export class DelayCancellations {
 
   *#search({ mayWrite }: CancelRequest, through: number): Generator<PendingSettlements | null, void> {
     const { options } = this.#context;
-    if (!hasFeature(options, 'accounts')) return;
     for (const destination of this.#context.state.queues.keys()) {
       // The queue may be replaced between two steps.
       const messages = (): QueueMessages | undefined => this.#context.state.queues.get(destination)?.list;

@@ -1,6 +1,4 @@
 import type { SessionId } from '@lockstep/kernel';
-import { hasFeature } from '../../model/features.ts';
-import type { BrokerOptions } from '../../model/options.ts';
 import type { TransactionPart } from '../../state/nodes/proposal-sequence-state.ts';
 import type { Declaration } from '../../model/declarations.ts';
 import type { Declarations } from '../../state/declarations/declarations.ts';
@@ -306,12 +304,10 @@ function stepBytes(step: UnloggedStep): number {
 export function withPositions(
   sends: readonly PendingTopicSend[],
   parts: readonly TransactionPart[],
-  options: Pick<BrokerOptions, 'featureLevel'>,
 ): PendingTopicSend[] {
-  const namesOriginals = hasFeature(options, 'topicOriginals');
   return sends.map((send) => {
     if (send.part === null) return send;
     const { position = 0, original = position } = parts[send.part] ?? {};
-    return { ...send, stored: namesOriginals ? original : position };
+    return { ...send, stored: original };
   });
 }

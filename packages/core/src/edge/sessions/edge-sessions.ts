@@ -23,7 +23,6 @@ import { clearOrder, linkedOrder } from './session-states.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { SessionSubscription } from './session-subscriptions.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { KeyResult } from '../../model/message-key.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
@@ -219,10 +218,7 @@ export class EdgeSessions {
       if (proposal.type === 'settle') {
         for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
       } else if (proposal.session !== null) {
-        const sends =
-          proposal.type === 'commit' && refusal === null
-            ? withPositions(proposal.topicSends, parts, this.#parts.options)
-            : null;
+        const sends = proposal.type === 'commit' && refusal === null ? withPositions(proposal.topicSends, parts) : null;
         this.#completeRequest(proposal.session, refusal, sends, effects, key);
       }
     }
@@ -337,13 +333,12 @@ export class EdgeSessions {
   #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
     const { token, destination, message, canWait = false } = request;
     if (this.#parts.advisories.isEnabled) this.#parts.advisories.noteSend(session.id, destination);
-    const { kind, isHosted } = this.#limits.describe(destination);
+    const { kind } = this.#limits.describe(destination);
     const refusal =
       this.#limits.refusalOf(destination, message) ??
       (kind === 'composite' ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
       this.#refusalInAdvance(session, destination) ??
-      this.#limits.refusalOfWitness(destination) ??
-      (isHosted ? this.#limits.refusalOfHost(destination, message) : null);
+      this.#limits.refusalOfWitness(destination);
     if (refusal !== null) {
       this.#refuse(session, token, refusal, effects);
     } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, request))) {
@@ -353,7 +348,7 @@ export class EdgeSessions {
     } else {
       if (session.hasBatchedSettlements) this.#parts.settlements.flush();
       const number = this.#sequence.proposeMessage(session, destination, message);
-      if (!needsNoDisk(message) || !hasFeature(this.#parts.options, 'earlyReceipts')) return session.addLogged(token);
+      if (!needsNoDisk(message)) return session.addLogged(token);
       session.addEarly(token, number, canWait);
       if (!canWait) this.#sequence.askAccepted();
     }
@@ -396,8 +391,6 @@ export class EdgeSessions {
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
     for (const { destination } of sends) refusal ??= this.#limits.refusalOfWitness(destination);
-    if (settlements.length === 0)
-      for (const { destination, message } of sends) refusal ??= this.#limits.refusalOfHost(destination, message);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     const held = refusal === null ? this.#subscriptions.settleInTransaction(session, settlements) : null;
     if (held === null) return this.#refuse(session, token, refusal ?? notUnacknowledged(), effects);
@@ -437,7 +430,7 @@ export class EdgeSessions {
     if (refusal !== null) return this.#refuse(session, token, refusal, effects);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     session.setOwner(owner, token);
-    session.ownerEntry = ownerEntry(owner, hasFeature(this.#parts.options, 'hostedOwners') ? host : null);
+    session.ownerEntry = ownerEntry(owner, host);
     this.#sequence.proposeOwner(session, session.ownerEntry, true);
   }
 

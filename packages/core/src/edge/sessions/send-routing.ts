@@ -1,7 +1,6 @@
 import { isScheduleCommandTopic, isTopic } from '@lockstep/kernel';
 
 import { retainsMessages } from '../../model/destination-policy.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { NewMessage } from '../../model/requests.ts';
 import { isScheduleMessage } from '../../schedule/schedule.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
@@ -30,7 +29,7 @@ export function isStoredTopic({ state, options }: RoutingContext, topic: string,
     state.declarations.matching(topic).size > 0 ||
     state.links.needsStored(topic, message.attributes?.persistence !== 'no') ||
     // The master makes the topic's stream when the message arrives.
-    (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)) && hasFeature(options, 'streams'));
+    (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)));
   // A message for `scheduleCommandTopic` may be a command that deletes schedules, so the master must see it before it
   // is stored.
   return isStored && !isScheduleCommandTopic(topic);

@@ -29,7 +29,6 @@ import type { TopicSubscription } from '../topics/topic-subscription.ts';
 import { expandQueues } from '../queues/multi-queue-subscriptions.ts';
 import { keepDeliveries } from '../queues/keep-deliveries.ts';
 import type { PullSources } from '../queues/pulls.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
 export type SessionSubscription =
@@ -225,8 +224,7 @@ export class SessionSubscriptions {
 
   /**
    * Stores how the session declares the queue. The first declaration applies to its later subscriptions too. An
-   * undeclared queue that has messages stays an ordinary queue. This node checks that itself, because a master of an
-   * earlier version may not know declarations.
+   * undeclared queue that has messages stays an ordinary queue.
    */
   #declare(session: EdgeSession, { destination, options }: SessionSubscribeRequest): Refusal | null {
     const declares = options?.declares;
@@ -275,8 +273,7 @@ export class SessionSubscriptions {
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
     const isVoid = onlyIfNew ? exists : session.lastSubscribe === 'refused';
     if (isVoid || session.acceptance !== 'accepting' || declarations.isLockedFor(session.owner, queue)) return;
-    if (hasFeature(this.#parts.options, 'collectorsAndExpiry'))
-      this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
+    this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
   }
 
   /** Has the master store a declaration, by a subscription that ends as soon as the master has answered. */
@@ -338,7 +335,6 @@ export class SessionSubscriptions {
     session: EdgeSession,
     { subscription: number, withdrawn, isUnseen }: Extract<Request, { type: 'drain' }>,
   ): void {
-    if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;
     const subscription = this.of(session).get(number);
     this.#parts.pulls.remove(subscription?.pulls ?? null);
     if (isUnseen && (subscription?.kind === 'queue' || subscription?.kind === 'multi-queue'))

@@ -15,8 +15,7 @@ import { isComposite, splitComposite } from '../../model/destinations/composite.
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
-import { hasFeature } from '../../model/features.ts';
-import { streamRefusal, streamsUnavailable } from '../../model/refusals.ts';
+import { streamRefusal } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { StreamReading, SubscriberDetails, SubscriptionDetails } from '../../model/status.ts';
 import type { BrokerOptions } from '../../model/options.ts';
@@ -281,7 +280,7 @@ export class StreamReaders implements StreamWatcher {
       const number = ports.sequence.settle([], [], false);
       while ((ports.state.sequences.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
     }
-    while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
+    while (!ports.state.messages.streams.isEnabled) yield 'wait';
     const refusal = isBoundToHiddenTopic(ports, session, request.destination)
       ? streamRefusal(request.destination, 'it is bound to a topic that the user may not read')
       : this.#refusalOf(cursor);
@@ -308,7 +307,6 @@ export class StreamReaders implements StreamWatcher {
     isDeclared = (queue: string): boolean => this.#ports.state.messages.streams.isDeclared(queue),
   ): Refusal | null {
     const { state } = this.#ports;
-    if (!state.messages.streams.isEnabled) return streamsUnavailable(sources[0]!);
     for (const source of sources) {
       if (isTopic(source)) {
         const pattern = hasWildcard(source) ? DestinationPattern.parse(source) : undefined;

@@ -5,7 +5,6 @@ import type { PublishedMessage, SessionKey } from '../../protocol/messages.ts';
 import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession, PendingTopicSend } from '../sessions/edge-session.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** The request from which a topic message comes. */
 export interface PublishRequest {
@@ -78,10 +77,9 @@ export class PendingPublications {
 
   /** Tells the master if a client has begun to wait for a message that is not complete. */
   flush(): void {
-    const { options, outbox } = this.#context;
     const isNew = this.#awaited > Math.max(this.#reported, this.#lastNumber - this.#waiting.size);
     this.#reported = this.#awaited;
-    if (isNew && hasFeature(options, 'confirmedTopics')) outbox.send({ type: 'expedite' });
+    if (isNew) this.#context.outbox.send({ type: 'expedite' });
   }
 
   /** Returns all waiting publications for a master that knows nothing of them. */

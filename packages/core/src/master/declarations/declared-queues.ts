@@ -1,9 +1,8 @@
 import { aliasTargetOf, isTopicBacklog } from '@lockstep/kernel';
 import { isDeclaredByConsumer } from '../../model/declarations.ts';
 import type { Declaration, DeclaringScope } from '../../model/declarations.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { Refusal } from '../../model/requests.ts';
-import { queueExists, queueLocked, streamRefusal, streamsUnavailable } from '../../model/refusals.ts';
+import { queueExists, queueLocked, streamRefusal } from '../../model/refusals.ts';
 import { findConflict, isStreamByPolicy, policyStream } from '../../model/stream-rules.ts';
 import type { MasterContext } from '../master-context.ts';
 
@@ -117,7 +116,6 @@ export class DeclaredQueues {
   decideStream(wanted: Declaration<'stream'>, scope: DeclaringScope): 'take' | Declaration<'stream'> | Refusal {
     const { state, options } = this.#context;
     const { queue } = wanted;
-    if (!hasFeature(options, 'streams')) return streamsUnavailable(queue);
     const existing = state.declarations.streamOf(queue);
     if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
     if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, endsWithConsumer);

@@ -1,6 +1,5 @@
 import { writeRangeStarts, queuePositionsMax } from '../../model/commands/sequence-encoder.ts';
 import type { QueuePosition } from '../../model/commands/sequence-encoder.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { DispatchRange } from '../../state/queues/dispatch-range.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { RangeCheck } from './dispatch-context.ts';
@@ -110,8 +109,7 @@ export class DispatchRanges {
    * set those registrations.
    */
   #enable(): void {
-    if (hasFeature(this.#ports.options, 'dispatchRanges') && this.#knowsAllConsumers())
-      this.#isEnablingProposed = this.#propose([]);
+    if (this.#knowsAllConsumers()) this.#isEnablingProposed = this.#propose([]);
   }
 
   #propose(starts: readonly QueuePosition[]): boolean {

@@ -193,10 +193,7 @@ export class InFlightMessages {
     const { list } = this.#queue;
     for (const position of positions) {
       if (!list.find(position) || list.holder !== consumer.holderId) continue;
-      // Below feature level 4, a node cannot send `withdraw`, and sends `release` instead, which is meant for expired
-      // messages. If the message has no expiry, the node must have meant `withdraw`.
-      const isWithdrawn = onlyReported || list.expiresAtMs === 0;
-      if (isWithdrawn && !consumer.wasReported(list.deliveryNumber)) continue;
+      if (onlyReported && !consumer.wasReported(list.deliveryNumber)) continue;
       consumer.free(list.found);
       this.#makeReady(position);
     }

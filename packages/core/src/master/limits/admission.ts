@@ -5,14 +5,12 @@ import { SequencedMessageReader } from '../../model/commands/sequenced-message-r
 import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
 import type { Declaration } from '../../model/declarations.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
 import { badDestination, hostClosed, hostFull, storeFull, tooLarge, witnessLimit } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Cost } from '../../state/limits/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { fillsOlderHeap } from '../../upgrade/forward-heap.ts';
 import {
   quotaOf,
   costOfOwner,
@@ -373,9 +371,7 @@ export class CostAdmission {
     for (const [name, cost] of hosts ?? [])
       added.push([{ kind: 'forwards', within: this.#hostOwner(name) }, cost.forwards]);
     for (const [owner, cost] of added) {
-      let resource = cost && this.#findExceeded(owner, cost);
-      // Members of older versions need more heap for the same messages.
-      if (owner === allForwards && fillsOlderHeap(this.#options, this.#state.costs)) resource ??= 'heapBytes';
+      const resource = cost && this.#findExceeded(owner, cost);
       if (resource === null) continue;
       // Small backlogs pass whichever share is full, so that one unreachable broker does not stop the other links.
       if (this.forwards.fitsWindows(passing!)) return null;
@@ -405,9 +401,7 @@ export class CostAdmission {
         name,
         resource === 'bytes' ? 'maxBytes' : `its share of ${limitNameOf(this.#options, resource)}`,
       );
-      // A node of an earlier version does not know the code `host-full`, and would close its channel to the master.
-      const isKnown = hasFeature(this.#options, 'hostAdmission');
-      return this.#reached(owner, resource, isKnown ? refusal : { ...refusal, code: 'queue-full' });
+      return this.#reached(owner, resource, refusal);
     }
     return null;
   }

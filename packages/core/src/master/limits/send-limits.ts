@@ -1,6 +1,5 @@
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import type { MasterPorts } from '../master-ports.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** Tells the nodes how much their clients may send: the window of unconfirmed SENDs. */
 export class SendLimits {
@@ -29,8 +28,5 @@ export class SendLimits {
   /** Call it when a node has attached. Sends the node the limits that the `attached` message does not contain. */
   sendTo(connection: EdgeConnection): void {
     if (this.#reason !== '') connection.send({ type: 'window', bytes: this.#windowBytes, reason: this.#reason });
-    // A node of an earlier version expects the master to keep non-persistent queue messages in memory, which this
-    // version does not do. If that node is told that the memory is full, it sends them through the log instead.
-    if (!hasFeature(this.#ports.options, 'earlyReceipts')) connection.send({ type: 'memory', isFull: true });
   }
 }

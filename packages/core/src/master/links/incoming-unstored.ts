@@ -4,9 +4,6 @@ import type { MasterContext } from '../master-context.ts';
 import { retainUnstored } from '../streams/retain-unstored.ts';
 import type { MasterOutgoingPort } from './master-outgoing-port.ts';
 
-/** A message that bypasses the `TopicDistribution` reaches only the nodes that are attached now. */
-const keptForAbsentNodes = false;
-
 /**
  * Passes on the topic messages that links bring and the log does not store, in order with those that it does store.
  *
@@ -63,15 +60,9 @@ export class IncomingUnstored {
       // The log must not grow, and this message cannot be refused. So only the attached nodes get it, unless it would
       // overtake an earlier one.
       const isInOrder = distribution.completed === distribution.last && after <= state.applied;
-      if (isInOrder) topicDispatcher.publish(publication, keptForAbsentNodes);
+      if (isInOrder) topicDispatcher.publish(publication);
       else options.onTopicDrop(destination, 'link-full', state.links.self.broker);
-    } else if (distribution.usesConfirmations) {
-      distribution.add(publication, after);
-    } else {
-      // Some node runs an earlier version. This message is numbered in the same series as the advisories, and that node
-      // would drop it if an advisory with a higher number arrived first. So the message goes out at once.
-      topicDispatcher.publish(publication, keptForAbsentNodes);
-    }
+    } else distribution.add(publication, after);
     this.#lastUnstoredNumber = distribution.last;
 
     // The topic's own stream may still store the message. All other streams that collect the topic get a gap.

@@ -1,8 +1,7 @@
-import type { InterestChange, TopicBinding } from '../../links/link-command.ts';
+import type { TopicBinding } from '../../links/link-command.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import { linkCommand } from '../../model/commands/links.ts';
 import type { LinkEntry, SeriesNote } from '../../model/commands/links.ts';
-import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
 import type { MasterPorts } from '../master-ports.ts';
@@ -23,13 +22,6 @@ interface SeriesProposals {
   messages: number;
   /** The highest number that may have been settled as refused. */
   lastRefused: number;
-}
-
-/** Leaves out what members below the feature `interestPaths` cannot read. */
-function withoutPath(change: InterestChange): InterestChange {
-  if (change.interest === null) return change;
-  const { destination, broker, since, durable } = change.interest;
-  return { ...change, interest: { destination, broker, since, durable } };
 }
 
 /**
@@ -78,14 +70,10 @@ export class LinkProposer {
   }
 
   #propose(entry: LinkEntry): boolean {
-    // The next three cases are the two kinds of `SeriesEntry`. Members below the feature `doubtfulTransfers` cannot
-    // read an `endSeries` with `isDoubtful`.
+    // The next two cases are the two kinds of `SeriesEntry`.
     if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
-    if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
-      return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);
     if ('refused' in entry) return this.#proposeNoted(entry, entry.series.link);
-    const lacksPaths = entry.type === 'interests' && !hasFeature(this.#ports.options, 'interestPaths');
-    const command = linkCommand(lacksPaths ? { ...entry, changes: entry.changes.map(withoutPath) } : entry);
+    const command = linkCommand(entry);
     // These entries decide which brokers get all later topic messages, so a repair must not lose them. The second copy
     // has no effect in an intact log.
     const isRepeated = entry.type === 'interests' || entry.type === 'route';

@@ -3,7 +3,6 @@ import { isNamedQueue } from '@lockstep/kernel';
 import type { DispatchPort, OversizedMessages, QueueOnLink, RemoteDemandSource } from '../../links/link-port.ts';
 import { joinDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
 import { dropsNonPersistent } from '../../state/queues/last-delivery.ts';
 import type { MasterContext } from '../master-context.ts';
@@ -144,11 +143,10 @@ export class MasterDispatchPort implements DispatchPort {
     const dispatched = this.#linkConsumers?.takeForwarded() ?? [];
     if (dispatched.length === 0) return;
     // `bindExclusive` lets the next master know that the link had the queue's exclusive place, and wait for it.
-    const marksExclusive = hasFeature(this.#context.options, 'exclusiveLinks');
     const byLink = new Map<string, Record<BindType, ForwardedQueueMessage[]>>();
     for (const message of dispatched) {
       if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
-      const type = marksExclusive && message.consumer.attributes.exclusive ? 'bindExclusive' : 'bind';
+      const type = message.consumer.attributes.exclusive ? 'bindExclusive' : 'bind';
       byLink.get(message.link)![type].push(message);
     }
     for (const [link, { bind, bindExclusive }] of byLink) {
@@ -221,9 +219,7 @@ export class MasterDispatchPort implements DispatchPort {
     let settled: number | null = null;
     if (isExhausted && isDropped) settled = settlements.propose(queue, [position], 'dropped');
     else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {
-      const error = hasFeature(options, 'workers')
-        ? `broker ${broker} has refused it, probably for its size`
-        : undefined;
+      const error = `broker ${broker} has refused it, probably for its size`;
       const reason = joinDeadLetterReason('max-deliveries', error);
       settled = settlements.propose(queue, [position], { to: deadLetterQueue, reason });
     }

@@ -6,7 +6,6 @@ import type { TopicBinding } from '../../links/link-command.ts';
 import type { ForwardPort, ForwardQueue, WaitingForward } from '../../links/link-port.ts';
 import { NetworkLinks, linkListKeyOf } from '../../links/network-links.ts';
 import type { LinkExit, LinkList } from '../../links/network-links.ts';
-import { hasFeature } from '../../model/features.ts';
 import { findForward } from '../../state/links/forward-queues.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
 import type { MasterContext } from '../master-context.ts';
@@ -77,8 +76,8 @@ export class MasterForwardPort implements ForwardPort {
   }
 
   /**
-   * False until the entry `beginForwardQueues` is applied. Until then, members may run a version that cannot remove
-   * messages from forward queues by the ordinary commands.
+   * False until the entry `beginForwardQueues` is applied. Until then, the ordinary commands cannot remove
+   * messages from forward queues.
    */
   get #hasForwardQueues(): boolean {
     return this.#context.state.links.hasQueues;
@@ -233,7 +232,6 @@ export class MasterForwardPort implements ForwardPort {
   }
 
   #proposeFoundings(): void {
-    if (!hasFeature(this.#context.options, 'foundings')) return;
     for (const [name, founding] of this.#newFoundings) {
       if (!this.#proposer.propose({ type: 'founding', founding })) return;
       this.#newFoundings.delete(name);
@@ -242,12 +240,10 @@ export class MasterForwardPort implements ForwardPort {
 
   /**
    * Proposes the waiting lists, and before them, once in the life of the broker, the entry `beginForwardQueues`. That
-   * entry tells the replicas that all members know forward queues. Both wait until the broker has had a link, and for
-   * the feature level.
+   * entry tells the replicas that all members know forward queues. Both wait until the broker has had a link.
    */
   #proposeBeginAndLinkLists(): void {
-    const { state, options } = this.#context;
-    if (!state.links.hasLinked || !hasFeature(options, 'forwardQueues')) return;
+    if (!this.#context.state.links.hasLinked) return;
     this.#hasProposedBegin ||= this.#hasForwardQueues || this.#proposer.propose({ type: 'beginForwardQueues' });
     if (!this.#hasProposedBegin) return;
     for (const [key, list] of this.#newLinkLists) {

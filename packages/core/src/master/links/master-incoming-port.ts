@@ -164,13 +164,12 @@ export class MasterIncomingPort implements IncomingPort {
     const { destination } = transfer.message;
     const route = priced.destination;
     let { refusal } = transfer;
-    const keepsHistory = hasFeature(options, 'linkHistory');
-    let command = receiveMessageCommand(transfer, route, this.#now(), keepsHistory);
+    let command = receiveMessageCommand(transfer, route, this.#now());
     // A message within its own limit can still be too large, because the command adds the message's path and the queues
     // that get it.
     if (command.length > options.commandBytesMax) {
       refusal = 'message';
-      command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now(), keepsHistory);
+      command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now());
     }
 
     // The proposer releases this reservation if the log does not accept the command.
@@ -215,13 +214,12 @@ export class MasterIncomingPort implements IncomingPort {
   /**
    * A dead letter whose original queue exists at only one broker, like that of a durable subscription, names that
    * broker and queue as its `home`. Returns the message with the home as its original destination, or without the home
-   * if that is invalid or the feature level is too low.
+   * if that is invalid.
    */
   #withOrigin(message: ForwardedMessage): ForwardedMessage {
     const { destination, deadLetter, home } = message;
     if (!home) return message;
-    const isKept = isNamedQueue(destination) && hasFeature(this.#context.options, 'deadLetterHomes');
-    const originalDestination = isKept ? originOf(this.#context.state, home) : null;
+    const originalDestination = isNamedQueue(destination) ? originOf(this.#context.state, home) : null;
     if (!deadLetter || originalDestination === null) return { ...message, home: null };
     return { ...message, deadLetter: { reason: deadLetter.reason, originalDestination } };
   }

@@ -1,7 +1,6 @@
 import { encodeText } from '@lockstep/kernel';
 
 import { commandType, commandVersion } from '../../model/commands/format.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 const checkMs = 5000;
@@ -55,7 +54,7 @@ export class AgedIds {
     const ids = state.duplicateIds;
     const { length, limits } = ids;
     if (length <= limits.idsMax || state.applied < this.#through) return;
-    if (!hasFeature(options, 'agedIds') || !this.#isTimeSettled()) return;
+    if (!this.#isTimeSettled()) return;
     // The number of ids that fit into their share of the index, at the present mean size of an id.
     const affordable = (indexShare * options.indexBytesMax) / ids.bytesPerId;
     const atMs = now();

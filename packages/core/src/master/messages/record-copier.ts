@@ -6,7 +6,6 @@ import { writeStreamTime } from '../../model/commands/streams.ts';
 import { readMessage } from '../../model/read-message.ts';
 import { MasterRecordReader, recordNotRead, recordUnreadable } from './master-record-reader.ts';
 import type { MasterPorts } from '../master-ports.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** Limits of the copies in flight. */
 const batchMessagesMax = 500;
@@ -51,12 +50,12 @@ export class RecordCopier {
     return false;
   }
 
-  /** Copies the next batch. Before the first copy can be needed, it logs that all members are able to apply copies. */
+  /** Copies the next batch. Before the first copy can be needed, it logs the entry that enables copies. */
   flush(): void {
     const { copies, messages, applied } = this.#ports.state;
     if (applied < this.#through) return;
     if (copies.size > 0) this.#copyBatch();
-    else if (!copies.isEnabled && messages.hasSharedRecords && hasFeature(this.#ports.options, 'copies')) {
+    else if (!copies.isEnabled && messages.hasSharedRecords) {
       const out = new ByteWriter(0);
       writeEnableCopies(out);
       this.#propose([out]);

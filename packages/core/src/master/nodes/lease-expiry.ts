@@ -1,6 +1,5 @@
 import { queuePositionsMax, writeLeaseExpiry } from '../../model/commands/sequence-encoder.ts';
 import type { HeldBelow } from '../../model/commands/sequence-encoder.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { Attachments } from './attachments.ts';
 import type { AwaitedNodes } from './awaited-nodes.ts';
@@ -71,7 +70,7 @@ export class LeaseExpiry {
       const sequence = this.#ports.state.sequences.get(node);
       if (sequence !== undefined && !this.#inFlight.has(sequence.epoch)) {
         const { epoch } = sequence;
-        const heldBelow = hasFeature(this.#ports.options, 'dispatchRanges') ? this.#findHeld(sequence) : null;
+        const heldBelow = this.#findHeld(sequence);
         if (this.#ports.proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone, heldBelow)) === null) return;
         this.#inFlight.add(epoch);
       }

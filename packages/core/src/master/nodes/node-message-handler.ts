@@ -129,13 +129,6 @@ export class NodeMessageHandler {
         return 'accepted';
       case 'sync':
         return this.#answerSync(connection, message.number);
-      case 'skip':
-        this.#parts.receiver.skip(attachedNode, message.number);
-        return 'accepted';
-      case 'settleInMemory':
-        // Only masters of earlier versions kept messages in memory alone. The messages that this request settles have
-        // ended with such a master, so there is nothing to do.
-        return 'accepted';
       case 'advisoryEvent':
         this.#context.advisories.handleNodeEvent(connection.node, message.event);
         return 'accepted';
@@ -349,7 +342,7 @@ export class NodeMessageHandler {
     // The node's subscriptions to topics come next, because the following calls depend on them. These send the node the
     // topic messages that were kept for it, have the incomplete ones logged, and send it advisories.
     for (const interest of topics) this.#context.topicDispatcher.updateInterest(connection, interest);
-    this.#context.topicDispatcher.handleAttached(connection);
+    this.#context.topicDispatcher.forgetFormerTopics(connection);
     this.#context.distribution.handleAttached(connection);
     this.#context.advisories.handleAttached(connection);
     // These two look at the restored consumers. A consumer that step 3 has left out, because the log lacks its

@@ -7,7 +7,6 @@ import { noHolder } from '../dispatch/message-holder.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
 import type { MasterPorts } from '../master-ports.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 
 /**
@@ -131,9 +130,9 @@ export class MasterSettlements {
   #takeBackAll(consumer: DispatchConsumer, counted: number): boolean {
     const { dispatch, receiver } = consumer;
     const positions = consumer.unacknowledged(dispatch.queue.list);
-    // A node that is detached, or runs an earlier version, gets no `revoked` message. It learns only from a higher
-    // delivery count that its client has lost a message, so all messages then count a delivery.
-    const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
+    // A detached node gets no `revoked` message. It learns only from a higher delivery count that its client has lost a
+    // message, so all messages then count a delivery.
+    const revokes = receiver.isAttached;
     const counts = (position: number): boolean => position === counted || !revokes;
     if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;
     if (revokes) receiver.revoke?.(consumer.key, this.#ports.proposer.position);

@@ -9,7 +9,6 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { SettlementGroup } from '../../protocol/messages.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { MasterPorts } from '../master-ports.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 import { isLastDelivery, lacksDeadLetter } from '../../state/queues/last-delivery.ts';
 import { noHolder } from '../dispatch/message-holder.ts';
@@ -137,10 +136,9 @@ export class SettlementWriter {
     return state.costs.all.heapBytes + bytes <= options.heapBytesMax * errorsHeapShare;
   }
 
-  /** Writes that the messages are removed for good, with the reason if the feature level allows that. */
+  /** Writes that the messages are removed for good. */
   writeRemovals(out: ByteWriter, queue: string, reason: LeaveReason, positions: readonly number[]): void {
-    const { names, options } = this.#ports;
-    writeRemovals(out, names.bytesOf(queue), hasFeature(options, 'accounts') ? reason : null, positions);
+    writeRemovals(out, this.#ports.names.bytesOf(queue), reason, positions);
   }
 
   /**

@@ -10,7 +10,6 @@ import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.t
 import { featureLevels } from '../../model/features.ts';
 import { finalOrder, toRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, PendingSchedule, ReconciliationOrder } from '../../model/recovery.ts';
-import { streamsUnavailable } from '../../model/refusals.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import {
   declarationBytesOf,
@@ -229,10 +228,9 @@ export class MessageImport {
    * its limits.
    */
   #findMissing(wanted: Wanted): readonly Declaration[] | string {
-    const { state, level, isQueueInUse } = this.#target;
+    const { state, isQueueInUse } = this.#target;
     const { queue } = wanted;
     if (isStream(wanted)) {
-      if (level() < featureLevels.streams) return streamsUnavailable(queue).message;
       if (state.messages.streams.isDeclared(queue)) return [];
       return isQueueInUse(queue) ? `${queue} is a stream in the export, but a queue in use here` : [wanted];
     }
@@ -278,8 +276,8 @@ export class MessageImport {
    * reconciliation needs none, because its order has `rooms`.
    */
   findLimitedQueues(): readonly LimitedQueue[] {
-    const { state, level, roomOf } = this.#target;
-    if (this.order !== null || this.isVoid || level() < featureLevels.importOmissions) return [];
+    const { state, roomOf } = this.#target;
+    if (this.order !== null || this.isVoid) return [];
     // Later messages overwrite earlier ones, so each queue ends up with the time of its last imported message.
     const importedMs = new Map<string, number>();
     for (const [i, { timestampMs }] of state.transactions.unsequenced.entries())
@@ -321,7 +319,7 @@ export class MessageImport {
    * `add`.
    */
   end(): LogPosition | 'later' | 'void' | 'outdated' | 'too-large' | { readonly conflict: string } {
-    const { state, level, propose } = this.#target;
+    const { state, propose } = this.#target;
     if (!this.isStored) return 'later';
     // The end command states how many messages the import has. If the log contained another number, every member would
     // stop when it applies that command.
@@ -330,7 +328,7 @@ export class MessageImport {
     if (!this.#separateOffsets()) return 'later';
     // An imported message of a subscription names its topic, but it was published long ago. `isLocal` keeps it from
     // being forwarded to linked brokers like a new message of that topic.
-    const isLocal = state.links.hasLinked && level() >= featureLevels.reconciliations;
+    const isLocal = state.links.hasLinked;
     const omissions: ImportOmissions | null = this.omitted > 0 ? { omitted: toRanges(this.#omitted) } : null;
     const instructions =
       this.order === null ? omissions : finalOrder(this.order, (schedule) => this.#isWaiting(schedule));
@@ -361,10 +359,10 @@ export class MessageImport {
    */
   #separateOffsets(): boolean {
     if (this.#isForeign !== null) return true;
-    const { state, level, propose, now } = this.#target;
+    const { state, propose, now } = this.#target;
     const { offsets } = state.messages.streams;
     // A reconciliation brings messages of the broker's own past.
-    const isForeign = this.order === null && level() >= featureLevels.streamRecords && !offsets.isOwn(this.origin);
+    const isForeign = this.order === null && !offsets.isOwn(this.origin);
     const mustJump = isForeign && offsets.needsJump(this.origin);
     if (mustJump && propose([offsetJumpCommand(this.origin, now())]) === null) return false;
     this.#isForeign = isForeign;

@@ -3,7 +3,6 @@ import { isNamedTopic, isRetainedQueue, retainedQueueName } from '@lockstep/kern
 import { retentionCommand, streamHolesCommand } from '../../model/commands/streams.ts';
 import { streamKey } from '../../model/declaration-encoding.ts';
 import { retainsMessages } from '../../model/destination-policy.ts';
-import { hasFeature } from '../../model/features.ts';
 import { decodeRetention, encodeRetention, findLostRetention } from '../../model/retention-rules.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
 import { anyStream } from '../../state/streams/stream-records.ts';
@@ -68,7 +67,7 @@ export class StreamDeclarations {
   noteMissed(topic: string, isRetained: boolean): void {
     const { state, options, scheduler } = this.#ports;
     const { streams } = state.messages;
-    if (!isNamedTopic(topic) || !hasFeature(options, 'streamRecords')) return;
+    if (!isNamedTopic(topic)) return;
     const sources = streams.declared.size === 0 ? [] : [...state.declarations.matching(topic)];
     const places = sources.map(({ queue }) => queue).filter((queue) => streams.isDeclared(queue));
     if (!isRetained && retainsMessages(options.policyOf(topic))) places.push(topic);
@@ -182,7 +181,6 @@ export class StreamDeclarations {
     if (state.applied < this.#through) return false;
     if (!this.#mayDifferFromPolicies) return true;
     if (!options.arePoliciesInForce()) return false;
-    if (!hasFeature(options, 'streamRecords')) return true;
     const { retention, records } = state.messages.streams;
     const wanted = encodeRetention(options.retentionRules());
     const commands: Uint8Array[] = [];

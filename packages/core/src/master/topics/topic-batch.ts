@@ -10,8 +10,6 @@ type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
 /** A batch takes no message that would bring it beyond about this size. */
 const batchBytesMax = 48 * 1024;
-/** Batches exist only at feature levels at which each node delivers a stored message to its own subscribers. */
-const nodesDeliverFromLog = true;
 
 /** The commands for consecutive topic messages of a node, which are admitted and proposed together. */
 export class TopicBatch {
@@ -47,7 +45,7 @@ export class TopicBatch {
     // `missedQueues` belongs to the routing just above. A batch neither reports the full queues that miss a message,
     // nor takes a message that no queue gets.
     if (route === null || router.missedQueues.length > 0) return false;
-    writePublished(out, { epoch, number, timestampMs, message }, names.bytesOf(route), nodesDeliverFromLog);
+    writePublished(out, { epoch, number, timestampMs, message }, names.bytesOf(route));
     this.messages.push(publish);
     this.commands.push(out.view(start, out.length));
     return true;

@@ -1,15 +1,13 @@
-import { hasHostMark, virtualTopicOf } from '@lockstep/kernel';
+import { virtualTopicOf } from '@lockstep/kernel';
 import { hasInnerMultiLevelWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { Collector, Declaration } from '../../model/declarations.ts';
 import { declarationKey, isSameDeclaration } from '../../model/declaration-encoding.ts';
 import type { DeclarationChanges } from '../declarations/declaration-changes.ts';
 import type { MasterPorts } from '../master-ports.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** Collectors that are changed before the master waits for the log. */
 const changedAtOnceMax = 1000;
-const levelCheckMs = 1000;
 
 /**
  * A *collector* is a declaration that a queue gets the messages of a topic because the queue's policy lists that topic
@@ -21,13 +19,6 @@ export class TopicCollectors {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   #mayDifferFromPolicies = true;
-  /**
-   * True while collectors wait for the feature level `#needed`, during an upgrade or just after the start of a new
-   * broker.
-   */
-  #waitsForLevel = false;
-  /** The feature that the collectors of the policies need next. */
-  #needed: 'collectorsAndExpiry' | 'virtualHosts' | 'collectorLifetimes' = 'collectorsAndExpiry';
   /**
    * The key of the last proposed change. The log applies changes in order, so none of this class is in flight once that
    * one is applied.
@@ -56,7 +47,6 @@ export class TopicCollectors {
 
   /** Continues the changes. False: the log still lacks some of the changes, and topic messages must wait. */
   update(): boolean {
-    if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.handlePolicyChange();
     return (
       (!this.#mayDifferFromPolicies || this.#updateCollectors()) &&
       (this.#unbound.size === 0 || this.#bindVirtualQueues())
@@ -104,35 +94,17 @@ export class TopicCollectors {
   #declarationOf({ queue, topic, selector }: Collector): Declaration {
     const { options } = this.#ports;
     const { timeToLive } = options.policyOf(queue);
-    const expires =
-      timeToLive !== Infinity && virtualTopicOf(queue) === null && hasFeature(options, 'collectorLifetimes');
+    const expires = timeToLive !== Infinity && virtualTopicOf(queue) === null;
     return { kind: 'collector', queue, topic, selector, ...(expires && { timeToLiveMs: timeToLive }) };
   }
 
-  /**
-   * Proposes the next changes. True: the log has the collectors of the policies, or the feature level allows none yet,
-   * so that topic messages need not wait.
-   */
+  /** Proposes the next changes. True: the log has the collectors of the policies. */
   #updateCollectors(): boolean {
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     const wanted = new Map<string, Declaration>();
     for (const one of this.#ports.options.collectors()) {
       const collector = this.#declarationOf(one);
       wanted.set(declarationKey(collector), collector);
-    }
-    const isHosted = [...wanted.values()].some(({ queue }) => hasHostMark(queue));
-    this.#needed = isHosted ? 'virtualHosts' : 'collectorsAndExpiry';
-    const hasLevel = hasFeature(this.#ports.options, this.#needed);
-    this.#waitsForLevel = !hasLevel && wanted.size > 0;
-    if (!hasLevel) {
-      if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.handlePolicyChange());
-      this.#mayDifferFromPolicies = false;
-      return true;
-    }
-    if (wanted.size > 0 && !hasFeature(this.#ports.options, 'collectorLifetimes')) {
-      // No timer waits for this feature level: `update` runs before every topic message, and checks the level then.
-      this.#needed = 'collectorLifetimes';
-      this.#waitsForLevel = true;
     }
     const { declarations } = this.#ports.state;
     const changes: (readonly [key: string, propose: () => boolean])[] = [];

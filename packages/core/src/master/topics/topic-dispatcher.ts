@@ -1,7 +1,6 @@
 import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import type { Publication, PublishedMessage, TopicInterest } from '../../protocol/messages.ts';
-import type { EarlyPublications } from '../../upgrade/early-publications.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 
 /**
@@ -19,12 +18,6 @@ export class TopicDispatcher {
   changedDestinations: Set<string> | null = null;
   /** The number of subscriptions to advisories. */
   #advisorySubscriptions = 0;
-  /** Below feature level 3, keeps recent messages for the nodes that have yet to attach. */
-  readonly #early: EarlyPublications;
-
-  constructor(early: EarlyPublications) {
-    this.#early = early;
-  }
 
   updateInterest(connection: EdgeConnection, { topic, consumers, selectors }: TopicInterest): void {
     const isKnown = connection.topics.has(topic);
@@ -40,15 +33,8 @@ export class TopicDispatcher {
     if (matchesAdvisories(topic)) this.#advisorySubscriptions += consumers > 0 ? 1 : -1;
   }
 
-  /** Handles a node that has attached with all its subscriptions. */
-  handleAttached(connection: EdgeConnection): void {
-    this.forgetFormerTopics(connection);
-    this.#early.sendKept(connection, (destination) => this.findConnections(destination).has(connection));
-  }
-
   /** Handles a node that is gone or attaches again. */
   removeNode(connection: EdgeConnection): void {
-    if (connection.topics.size > 0) this.#early.expect(connection.node);
     for (const topic of [...connection.topics.keys()]) {
       connection.formerTopics.add(topic);
       this.updateInterest(connection, { topic, consumers: 0 });
@@ -71,12 +57,8 @@ export class TopicDispatcher {
     return this.#connections.find(destination);
   }
 
-  /**
-   * Sends the message to the nodes with subscribers. The caller must not change its bytes afterwards. `keep`: absent
-   * nodes get the message when they attach (`EarlyPublications`).
-   */
-  publish(publication: Publication, keep: boolean): void {
+  /** Sends the message to the nodes with subscribers. The caller must not change its bytes afterwards. */
+  publish(publication: Publication): void {
     for (const connection of this.#connections.find(publication.destination)) connection.send(publication);
-    if (keep && this.#early.isKeeping) this.#early.keep(publication);
   }
 }

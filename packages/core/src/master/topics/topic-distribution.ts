@@ -5,7 +5,6 @@ import type { Publication } from '../../protocol/messages.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { MasterPorts } from '../master-ports.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** A node that takes longer to confirm messages gets them through the log, and producers do not wait for it. */
 export const confirmWaitMs = 200;
@@ -85,14 +84,6 @@ export class TopicDistribution {
     this.#barrier = ports.state.applied;
   }
 
-  /**
-   * Whether all members confirm topic messages, and deliver them from the log: from feature level 3 on. Below that
-   * level, a message is complete when it is forwarded.
-   */
-  get usesConfirmations(): boolean {
-    return hasFeature(this.#ports.options, 'confirmedTopics');
-  }
-
   /** The number of the last message. */
   get last(): number {
     return this.#completed + this.#entries.size;
@@ -121,25 +112,10 @@ export class TopicDistribution {
   }
 
   /**
-   * Adds a message with the command that stores it (`writePublished`). Returns its position; null: the log accepts
+   * Adds messages by the commands that store them (`writePublished`). Returns the first position; null: the log accepts
    * nothing at present.
    */
-  store(publication: Publication, command: Uint8Array): number | null {
-    const { usesConfirmations } = this;
-    const position = this.logIncomplete() ? this.#ports.proposer.propose([command]) : null;
-    if (position === null) return null;
-    this.#entries.push({
-      publication: usesConfirmations ? null : { ...publication, stored: position },
-      position,
-      isBarrier: false,
-    });
-    if (usesConfirmations) this.#logged = this.last;
-    this.onWork();
-    return position;
-  }
-
-  /** Like `store`, for several messages while `usesConfirmations`. Returns the first position. */
-  storeAll(commands: readonly Uint8Array[]): number | null {
+  store(commands: readonly Uint8Array[]): number | null {
     const first = this.logIncomplete() ? this.#ports.proposer.propose(commands) : null;
     if (first === null) return null;
     for (let i = 0; i < commands.length; i++)
@@ -206,7 +182,6 @@ export class TopicDistribution {
 
   /** Sends all incomplete messages through the log, including those that were forwarded. */
   #requireLog(): void {
-    if (!this.usesConfirmations) return;
     this.#mustLog = this.last;
     // The messages beyond `#logged` were only forwarded. They must be released and confirmed again, from the log.
     this.#released = Math.min(this.#released, this.#logged);
@@ -236,7 +211,7 @@ export class TopicDistribution {
    */
   #release(mayForward: boolean): void {
     const { state } = this.#ports;
-    const { usesConfirmations, last } = this;
+    const { last } = this;
     for (; this.#released < last; this.#released++) {
       const { publication, position, isBarrier } = this.#entry(this.#released + 1);
       if (position > state.applied) break;
@@ -249,8 +224,8 @@ export class TopicDistribution {
       // Up to `#mustLog`, a message that still has its `publication` waits until the log accepts it.
       if (!mayForward || this.#released < this.#mustLog) break;
       // The request carries `#barrier`, and precedes the message on each channel.
-      if (usesConfirmations && !this.#isBarrierSent) this.#requestConfirmation();
-      this.#topicDispatcher.publish(publication, !usesConfirmations);
+      if (!this.#isBarrierSent) this.#requestConfirmation();
+      this.#topicDispatcher.publish(publication);
     }
   }
 
@@ -259,7 +234,7 @@ export class TopicDistribution {
    * of the commit. So it is due at once after a message that they deliver from the log.
    */
   #isRequestDue(nowMs: number): boolean {
-    if (this.#requested >= this.#released || !this.usesConfirmations) return false;
+    if (this.#requested >= this.#released) return false;
     if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#ports.connections.size === 1) return true;
     return nowMs - this.#requestedMs >= confirmIntervalMs;
   }
@@ -287,7 +262,6 @@ export class TopicDistribution {
    */
   #confirmed(): number {
     let number = this.#released;
-    if (!this.usesConfirmations) return number;
     for (const connection of this.#ports.connections.values())
       if (connection.attachedNode !== null && !this.#isLate(connection))
         number = Math.min(number, connection.confirmed);

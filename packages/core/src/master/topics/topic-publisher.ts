@@ -7,7 +7,7 @@ import type { ReceivedPublication } from './received-publication.ts';
 /** A topic message whose result the node cannot be told yet. */
 export interface WaitingPublication {
   readonly number: number;
-  /** Null: the message is decided, or a node of an older version has used the number for no topic message. */
+  /** Null: the message is decided. */
   message: ReceivedPublication | null;
   /** The message is complete when `TopicDistribution.completed` reaches this number. Infinity: it is not decided. */
   completeWith: number;
@@ -19,10 +19,7 @@ export interface WaitingPublication {
   unstored: { isComplete: boolean } | null;
 }
 
-/**
- * The most refused sessions that are remembered. Older ones can be forgotten, because a refused session ends soon.
- * Below feature level 3, this also limits the remembered refusals.
- */
+/** The most refused sessions that are remembered. Older ones can be forgotten, because a refused session ends soon. */
 const rememberedMax = 1000;
 
 /**
@@ -33,7 +30,7 @@ const rememberedMax = 1000;
  * earlier ones have reached the nodes, or are refused.
  *
  * A refusal is not in the log. If the node missed it, the node would repeat the message, and a later stored number
- * would make that look like a repetition of a stored message. So from feature level 3 on, no later message is decided
+ * would make that look like a repetition of a stored message. So no later message is decided
  * until the node has confirmed the refusal. For example, message 7 is refused while 6 is incomplete:
  *
  *   call                  what happens
@@ -80,15 +77,11 @@ export class TopicPublisher {
     return this.#decidedCount < this.#waiting.size ? this.#waiting.at(this.#decidedCount) : undefined;
   }
 
-  /** Adds the node's next message. False: the number has no message and waits for none, so it is complete at once. */
-  add(number: number, message: ReceivedPublication | null): boolean {
+  /** Adds the node's next message. */
+  add(message: ReceivedPublication): void {
+    const { number } = message;
     this.lastReceived = number;
-    if (message === null && this.#waiting.size === 0) {
-      this.#noteCompleted(number);
-      return false;
-    }
     this.#waiting.push({ number, message, completeWith: Infinity, refusal: null, unstored: null });
-    return true;
   }
 
   /** Adds the node's next message, which is proposed already. All earlier messages must be decided. */
@@ -105,26 +98,18 @@ export class TopicPublisher {
     this.#decidedCount++;
   }
 
-  /**
-   * Completes the messages that have waited for the `TopicDistribution` to reach `distributed`. `confirmsRefusals`:
-   * false below feature level 3, where no node confirms refusals, so that only the latest ones are kept.
-   */
-  completeThrough(distributed: number, confirmsRefusals: boolean): void {
+  /** Completes the messages that have waited for the `TopicDistribution` to reach `distributed`. */
+  completeThrough(distributed: number): void {
     while ((this.#waiting.peek()?.completeWith ?? Infinity) <= distributed) {
       const { number, refusal, unstored } = this.#waiting.shift()!;
       this.#decidedCount--;
-      this.#noteCompleted(number);
+      this.#completed = number;
+      this.#hasNews = true;
       if (unstored !== null) unstored.isComplete = true;
       if (refusal === null) continue;
       this.#refusals.set(number, refusal);
       this.#unreported.push([number, refusal]);
-      if (!confirmsRefusals) dropOldest(this.#refusals);
     }
-  }
-
-  #noteCompleted(number: number): void {
-    this.#completed = number;
-    this.#hasNews = true;
   }
 
   /** Repeats the last result: the node has sent a message again, so it does not know the result. */

@@ -1,6 +1,5 @@
 import { hostOf, isScheduleCommandTopic, isTopic } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
-import { enqueueCommand } from '../../model/commands/encoder.ts';
 import { writePublished } from '../../model/commands/topics.ts';
 import { encodeEmptyRoute } from '../../model/destinations/topic-route.ts';
 import type { Refusal } from '../../model/requests.ts';
@@ -14,7 +13,6 @@ import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import { countIfUnreachable } from '../links/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
-import { hasFeature } from '../../model/features.ts';
 import { TopicBatch } from './topic-batch.ts';
 import { ReceivedPublication } from './received-publication.ts';
 
@@ -42,8 +40,6 @@ const notStored = 0;
  * a durable subscription stays undecided until that binding is applied, and so do the node's later messages.
  *
  * A message to the topic for schedule commands is not passed on. It is decided when its schedules are removed.
- *
- * `distribution.usesConfirmations` is false only below feature level 3. The branches for that case serve older nodes.
  */
 export class TopicReceiver {
   readonly #context: MasterContext;
@@ -68,19 +64,11 @@ export class TopicReceiver {
     context.distribution.onWork = () => context.scheduler.wake(this);
   }
 
-  /**
-   * Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present.
-   */
-  receive(attachedNode: AttachedNode, received: Publish): 'accepted' | 'later' {
-    const { number, destination, timestampMs, message } = received;
-    if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
-    else if (isTopic(destination)) {
-      this.#add(attachedNode, number, new ReceivedPublication(attachedNode.epoch, received));
-    } else {
-      // A node of an earlier version sends non-persistent queue messages this way until it receives `memory`.
-      if (this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]) === null) return 'later';
-      this.#add(attachedNode, number, null);
-    }
+  /** Accepts a message; one that was accepted before is ignored. `invalid`: its destination is not a topic. */
+  receive(attachedNode: AttachedNode, received: Publish): 'accepted' | 'invalid' {
+    if (!isTopic(received.destination)) return 'invalid';
+    if (received.number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
+    else this.#add(attachedNode, new ReceivedPublication(attachedNode.epoch, received));
     return 'accepted';
   }
 
@@ -92,13 +80,12 @@ export class TopicReceiver {
     const { limits, distribution, scheduler } = this.#context;
     const { publisher } = attachedNode;
     // The batch must not overtake an undecided message of the node, nor a refusal that the node has yet to confirm.
-    const mustWait = publisher.firstUndecided !== undefined || publisher.hasUnconfirmedRefusal;
-    if (mustWait || !distribution.usesConfirmations) return 0;
+    if (publisher.firstUndecided !== undefined || publisher.hasUnconfirmedRefusal) return 0;
     const { batch, ids } = this.#collect(attachedNode, messages, start);
     if (batch.commands.length === 0 || !limits.admitAll(batch.commands)) return 0;
     // The distribution numbers its messages consecutively, so those of the batch get the numbers after this one.
     let completeWith = distribution.last;
-    const first = distribution.storeAll(batch.commands);
+    const first = distribution.store(batch.commands);
     if (first === null) return 0;
     for (const [key, index] of ids) this.#idsInFlight.set(key, first + index);
     for (const { number, destination } of batch.messages) {
@@ -138,15 +125,6 @@ export class TopicReceiver {
     }
     this.#scratch.clear();
     return { batch, ids };
-  }
-
-  /**
-   * Handles a number that has no message. A node of an earlier version sends `skip` after a fail-over, in place of a
-   * non-persistent queue message that the previous master may have received.
-   */
-  skip(attachedNode: AttachedNode, number: number): void {
-    if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
-    else this.#add(attachedNode, number, null);
   }
 
   /** A client of the node waits for the messages received so far. */
@@ -196,14 +174,13 @@ export class TopicReceiver {
     this.#waiting.delete(attachedNode);
   }
 
-  /** `message` null: no topic message. The node learns that its number is complete after all earlier ones. */
-  #add(attachedNode: AttachedNode, number: number, message: ReceivedPublication | null): void {
+  #add(attachedNode: AttachedNode, message: ReceivedPublication): void {
     const { publisher } = attachedNode;
-    if (!publisher.add(number, message)) return;
+    publisher.add(message);
     this.#waiting.add(attachedNode);
     this.#context.scheduler.wake(this);
     this.#decideWaiting(attachedNode);
-    if (message === null || publisher.firstUndecided === undefined) return;
+    if (publisher.firstUndecided === undefined) return;
     // The message outlives this call, so it needs its own copy of the received bytes.
     message.keep();
     publisher.undecidedSessions.add(message.from);
@@ -221,21 +198,21 @@ export class TopicReceiver {
   #decideWaiting(attachedNode: AttachedNode): void {
     const { publisher } = attachedNode;
     for (let publication = publisher.firstUndecided; publication; publication = publisher.firstUndecided) {
-      const { message } = publication;
-      const decided = message === null ? 'done' : this.#decide(attachedNode, message);
+      const message = publication.message!;
+      const decided = this.#decide(attachedNode, message);
       if (decided === 'later') return;
       // Each message waits for all messages that the distribution has so far. A duplicate adds nothing there, but must
       // wait for its original, which may be any of them.
       publisher.noteDecided(publication, this.#context.distribution.last);
       if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
-      if (typeof decided === 'number') countIfUnreachable(this.#context, message!.destination);
+      if (typeof decided === 'number') countIfUnreachable(this.#context, message.destination);
       // The links get the message now, to keep its place in the order, and send it when it is complete.
       if (decided === notStored)
-        publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message!.keep()) ?? null;
+        publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message.keep()) ?? null;
       // What remains is a refusal.
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;
-      publisher.refuse(publication.number, message!.from, decided);
+      publisher.refuse(publication.number, message.from, decided);
     }
     if (publisher.undecidedSessions.size > 0) publisher.undecidedSessions.clear();
   }
@@ -244,7 +221,7 @@ export class TopicReceiver {
   #completeWaiting(attachedNode: AttachedNode): void {
     const { distribution } = this.#context;
     const { publisher } = attachedNode;
-    publisher.completeThrough(distribution.completed, distribution.usesConfirmations);
+    publisher.completeThrough(distribution.completed);
     if (publisher.hasWaiting) return;
     // The set is replaced instead of emptied. V8 links the old hash table of an emptied set to its new one, so the
     // tables of all turns would survive minor garbage collections.
@@ -262,13 +239,10 @@ export class TopicReceiver {
   #decide({ epoch, publisher }: AttachedNode, publication: ReceivedPublication): Decision {
     const { state, distribution } = this.#context;
     const { number, stored, message, from: session } = publication;
-    // The later messages of a refused session are refused too. The exception is a message that a transaction has
-    // stored, below feature level 3. Its node has already sent the RECEIPT, and the client would not repeat the
-    // message.
-    if (publisher.isRefused(session) && (stored === 0 || distribution.usesConfirmations)) return predecessorRefused();
+    if (publisher.isRefused(session)) return predecessorRefused();
     // Later messages wait until the node has confirmed the last refusal. A node that misses a refusal sends the refused
     // message again. If a later number were stored by then, that message would be taken for a repetition.
-    if (publisher.hasUnconfirmedRefusal && distribution.usesConfirmations) {
+    if (publisher.hasUnconfirmedRefusal) {
       publisher.requestConfirmation();
       return 'later';
     }
@@ -280,12 +254,8 @@ export class TopicReceiver {
       return stored;
     }
     // After a fail-over, the node repeats a message although an earlier master has stored this message or a later one.
-    // From feature level 3 on, all nodes have got the repeated message by then.
-    const lastStoredNumber = state.openSequence(epoch)?.published ?? 0;
-    if (number <= lastStoredNumber) {
-      if (!distribution.usesConfirmations) distribution.add(publication.keep());
-      return 'done';
-    }
+    // All nodes have got the repeated message by then.
+    if (number <= (state.openSequence(epoch)?.published ?? 0)) return 'done';
     return this.#decideNew(publication, id);
   }
 
@@ -326,9 +296,7 @@ export class TopicReceiver {
    * loaded a snapshot may not know the original, and each node then looks for it itself.
    */
   #replaceOriginal(publication: Publication, id: string): void {
-    const { state, distribution, options } = this.#context;
-    // Nodes of older versions would deliver both the original and the duplicate.
-    if (!hasFeature(options, 'topicOriginals')) return;
+    const { state, distribution } = this.#context;
     const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
     const isUnpublished = stored === undefined || this.#published.add(stored);
     if (isUnpublished) distribution.add({ ...publication, stored: stored ?? unknownOriginal });
@@ -338,14 +306,13 @@ export class TopicReceiver {
   #store(publication: ReceivedPublication, route: string): number | Refusal | 'later' {
     const { limits, distribution, names } = this.#context;
     const out = this.#scratch;
-    writePublished(out, publication, names.bytesOf(route), distribution.usesConfirmations);
+    writePublished(out, publication, names.bytesOf(route));
     const command = out.view(0, out.length);
     // The view stays valid until the next write, and the log copies it.
     out.clear();
     const refusal = limits.admit(limits.costOf([command]));
     if (refusal !== null) return refusal;
-    // Nodes of older versions get a stored message over their channels, after its commit.
-    const position = distribution.store(distribution.usesConfirmations ? publication : publication.keep(), command);
+    const position = distribution.store([command]);
     if (position === null) {
       // `admit` has reserved room for the next proposal, which will not be this message.
       limits.reservations.cancel();

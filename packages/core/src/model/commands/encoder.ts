@@ -92,17 +92,14 @@ export function writeSettlementGroup(
   writeRuns(out, positions, from, to);
 }
 
-/**
- * Like `writeSettlementGroup`, for all positions: the messages are removed for good. `reason` is null below feature
- * level 5, where a member may not know reasons.
- */
+/** Like `writeSettlementGroup`, for all positions: the messages are removed for good. */
 export function writeRemovals(
   out: ByteWriter,
   queue: Uint8Array,
-  reason: LeaveReason | null,
+  reason: LeaveReason,
   positions: readonly number[],
 ): void {
-  if (reason === null || reason === 'dropped')
+  if (reason === 'dropped')
     return writeSettlementGroup(out, queue, outcomeCode.discard, positions, 0, positions.length);
   if (positions.length === 0) return;
   out.prefixed(queue);

@@ -301,19 +301,17 @@ const takeOver = new ByteWriter(1024 * 1024);
 
 /**
  * Builds the command that stores or (with a refusal) rejects a message from a link. `route`: the destination; for a
- * topic it includes the choice of queues (`encodeTopicRoute`). `keepsHistory`: all members can apply
- * `takeOverWithHistory`. The bytes are valid until the next call: allocating new memory for each message would keep the
- * garbage collector busy (bench `link-figures`).
+ * topic it includes the choice of queues (`encodeTopicRoute`). The bytes are valid until the next call: allocating
+ * new memory for each message would keep the garbage collector busy (bench `link-figures`).
  */
 export function receiveMessageCommand(
   command: Extract<LinkCommand, { type: 'takeOver' }>,
   route: string,
   arrivedMs: number,
-  keepsHistory: boolean,
 ): Uint8Array {
   const { message, series, number, settled, refusal } = command;
   const { path, origin, to, timestampMs, attributes } = message;
-  const withHistory = keepsHistory && refusal === null && hasHistory(message);
+  const withHistory = refusal === null && hasHistory(message);
   const head = takeOverHead;
   head.clear();
   // A spread of `command` would take longer than everything else (bench `link-figures`).

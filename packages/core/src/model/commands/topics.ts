@@ -5,18 +5,17 @@ import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
 
 /**
- * Stores a topic message for the queues bound to the topic. `route`: `encodeTopicRoute` in UTF-8. `toAll`: each node also
+ * Stores a topic message for the queues bound to the topic. `route`: `encodeTopicRoute` in UTF-8. Each node also
  * delivers it to its subscribers. Repeated commands have no effect.
  */
 export function writePublished(
   out: ByteWriter,
   publication: Pick<Publication, 'epoch' | 'number' | 'timestampMs' | 'message'>,
   route: Uint8Array,
-  toAll: boolean,
 ): void {
   const { epoch, number, timestampMs, message } = publication;
   out.byte(commandVersion);
-  out.byte(toAll ? commandType.publishedToAll : commandType.published);
+  out.byte(commandType.publishedToAll);
   out.number(epoch);
   out.number(number);
   out.byte(commandType.enqueue);

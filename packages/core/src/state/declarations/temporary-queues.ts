@@ -17,8 +17,8 @@ interface Owner {
 }
 
 /**
- * How the log and snapshots name an owner. Neither the name nor the host can contain a line break. An entry with a host
- * needs the feature `hostedOwners`.
+ * How the log and snapshots name an owner. Neither the name nor the host can contain a line break. Old entries lack the
+ * host.
  */
 export function ownerEntry(owner: string, host: string | null): string {
   return host === null ? owner : `${owner}\n${host}`;

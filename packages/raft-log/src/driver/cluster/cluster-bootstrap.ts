@@ -19,9 +19,8 @@ interface PeerReport {
   readonly clusterId: string | null;
   readonly incarnation: string;
   readonly witness: boolean;
-  /** The feature level in use, and the highest one that the peer supports. */
+  /** The feature level in use. */
   readonly level: number;
-  readonly levelMax: number;
   /** Its cluster stems from a restore. */
   readonly isRestored: boolean;
 }
@@ -138,12 +137,12 @@ export class ClusterBootstrap {
   }
 
   /** Called with the hello of each peer that connects. */
-  handleHello({ node, state, clusterId, incarnation, witness, level, levels, condition }: PeerHello): void {
+  handleHello({ node, state, clusterId, incarnation, witness, level, condition }: PeerHello): void {
     const before = this.#reports.get(node);
     // The member has returned with an empty disk, so its preparation is lost.
     if (before !== undefined && before.incarnation !== incarnation) this.#prepared.delete(node);
     const isRestored = condition?.restore === 'open';
-    this.#reports.set(node, { state, clusterId, incarnation, witness, level, levelMax: levels.max, isRestored });
+    this.#reports.set(node, { state, clusterId, incarnation, witness, level, isRestored });
     this.takeNextStep();
   }
 
@@ -277,13 +276,9 @@ export class ClusterBootstrap {
   /** Why these members can't found a cluster, even when the missing ones connect. */
   get #foundingObstacle(): string | null {
     const witnesses = this.#witnesses;
-    if (witnesses.length === 0) return null;
-    if (witnesses.length * 2 >= this.#otherFoundingMembers.length + 1) {
-      return `of ${this.#otherFoundingMembers.length + 1} members ${witnesses.join(', ')} would be witnesses: they must be fewer than half`;
-    }
-    const tooOld = this.#otherFoundingMembers.find((id) => (this.#reports.get(id)?.levelMax ?? 0) < configurationLevel);
-    const unable = this.#context.levels.max < configurationLevel ? this.#context.options.node : tooOld;
-    return unable === undefined ? null : `node ${unable} runs a program that does not support witnesses`;
+    const count = this.#otherFoundingMembers.length + 1;
+    if (witnesses.length * 2 < count) return null;
+    return `of ${count} members ${witnesses.join(', ')} would be witnesses: they must be fewer than half`;
   }
 
   #findClusterIdOfPeers(): string | null {

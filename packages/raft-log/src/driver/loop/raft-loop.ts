@@ -242,18 +242,20 @@ export class RaftLoop {
     if (isSameLeadership && before.leading && !isFenced) return;
     // A leader's first entry follows all entries that were committed before its term. So once an entry of this term is
     // applied, all of those are applied too (Raft §8).
-    const leading = !isFenced && role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
-    // The state of a paused follower stands still, so the node behaves like one that is cut off.
-    const isCutOff = isFenced || (this.room.isPaused && role !== 'leader');
+    const isReady = !isFenced && role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
+    // A new cluster begins at feature level 1, and an upgraded one can have any level. It rises before the state machine
+    // learns that it leads, so no proposal can be committed without the new level.
+    if (isReady && this.#cluster.membership.raiseLevel(raft.status)) this.#executeBatches();
+    const leading = isReady && !context.isBelowFloor;
+    // The state of a paused follower stands still, so the node behaves like one that is cut off. So does a follower
+    // until its log has a feature level at which it can serve.
+    const isCutOff = isFenced || (role !== 'leader' && (this.room.isPaused || context.isBelowFloor));
     const leader = isCutOff ? null : raft.leader;
     if (before.leading === leading && before.role === role && before.leader === leader && before.term === term) return;
     this.#leadership = { leading, role, leader, term };
     context.isLeadershipReported = leading;
     if (!isCutOff) this.#cluster.electionLogger.logChange(this.#leadership);
     if (before.role === 'leader' && !isSameLeadership) this.snapshots.stopLeading();
-    // A new cluster begins at feature level 1. The level rises before the state machine learns that it leads, and so
-    // before its first proposal: no client is ever served at level 1.
-    if (leading && this.#cluster.membership.raiseLevel(raft.status)) this.#executeBatches();
     context.machine.leadershipChanged(this.#leadership);
   }
 

@@ -1,11 +1,12 @@
 import { Majorities } from '../../node/index.ts';
 import { encodeHistory, findDivergence } from '../history.ts';
 import type { History } from '../history.ts';
-import { configurationLevel, explainLevelRefusal, removalHistoryLevel } from '../levels.ts';
+import { configurationLevel, explainLevelRefusal } from '../levels.ts';
 import type { HelloRefusal, LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
 import type { Rival } from '../replicated-log-options.ts';
 import { keptPosition, sharedPosition } from '../standby/takeover-notice.ts';
 import type { TakeoverNotice } from '../standby/takeover-notice.ts';
+import { isOlderProgram, olderProgramText } from '../upgrade/old-levels.ts';
 import type { HelloMeeting, Meeting, MeetingEffect, OwnSide, RefusalMeeting, MeetingVerdict } from './types.ts';
 
 /** Decides what a meeting of two nodes means, and changes nothing. docs/internals/meetings.md has all cases. */
@@ -45,11 +46,7 @@ function isGated({ condition }: LocalIdentity): boolean {
   return condition?.restore === 'waiting' || condition?.restore === 'closed';
 }
 
-/**
- * Whether this node is restored and will add the other node as a member. The other node is usually empty. If it runs
- * version 0.6 or earlier, it may already have this cluster's id, because these versions adopt the id of any member that
- * accepts them.
- */
+/** Whether this node is restored and will add the other node, which is usually empty, as a member. */
 function isAwaited({ awaited, local }: OwnSide, hello: PeerHello): boolean {
   return awaited.includes(hello.node) && !areOfTwoClusters(local, hello);
 }
@@ -69,6 +66,7 @@ function findRefusal(own: OwnSide, meeting: HelloMeeting): HelloRefusal | null {
     return { code: 'cluster', text };
   }
   if (!isPeer && !mayIntroduceMembers(own, meeting)) return refuseNonPeer(own, hello);
+  if (isOlderProgram(hello, local)) return { code: 'version', text: olderProgramText };
   const levels = explainLevelRefusal(hello.levels, local.levels, local.level);
   return levels === null ? null : { code: 'version', text: levels };
 }
@@ -101,8 +99,11 @@ function refuseNonPeer(own: OwnSide, hello: PeerHello): HelloRefusal {
     return refuse(`${node} is not a member of the cluster: add it with \`lockstep members add ${node}=HOST:PORT\``);
   const isCommitted = own.hasCaughtUp && history.last.index >= own.configurationIndex;
   if (!isCommitted || members.includes(node)) return refuse(`node ${local.node} does not know node ${node}`);
-  const refusal = { code: 'removed', text: `node ${node} is no longer a member of the cluster` } as const;
-  return hello.levels.max >= removalHistoryLevel ? { ...refusal, history: encodeHistory(history) } : refusal;
+  return {
+    code: 'removed',
+    text: `node ${node} is no longer a member of the cluster`,
+    history: encodeHistory(history),
+  };
 }
 
 /**

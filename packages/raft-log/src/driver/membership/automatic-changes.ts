@@ -4,13 +4,12 @@ import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { isJoint, membersOf } from '../../node/index.ts';
 import type { Configuration, MembershipChange, RaftStatus } from '../../node/index.ts';
-import { configurationLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { MemberDirectory } from './member-directory.ts';
 
 /**
- * The change to the highest feature level that all members support. It also logs the addresses that the log lacks.
- * `levelsOf`: the levels that a connected member has announced; null: it is not connected.
+ * The change to the highest feature level that all members support, and at least to the lowest one of this program. It
+ * also logs the addresses that the log lacks. `levelsOf`: the levels that a connected member has announced; null: it is not connected.
  */
 export function findLevelRaise(
   members: MemberDirectory,
@@ -23,9 +22,7 @@ export function findLevelRaise(
   let level = localLevels.max;
   for (const id of membersOf(configuration)) {
     if (id === members.options.node) continue;
-    const levels = levelsOf(id);
-    if (levels === null) return null;
-    level = Math.min(level, levels.max);
+    level = Math.min(level, levelsOf(id)?.max ?? localLevels.min);
   }
   if (level <= configuration.level) return null;
   return { level, addresses: findUnloggedAddresses(members, configuration) };
@@ -51,7 +48,7 @@ function findUnloggedAddresses(
 export function findOwnAddressCorrection(members: MemberDirectory, raft: RaftStatus): MembershipChange | null {
   const { node, listens, configured } = members.options;
   const { configuration } = raft.configuration;
-  if (!listens || !raft.configurationCommitted || configuration.level < configurationLevel) return null;
+  if (!listens || !raft.configurationCommitted) return null;
   const own = configured.findLast(({ id }) => id === node);
   if (own === undefined) return null;
   const address = formatAddress(own.address);

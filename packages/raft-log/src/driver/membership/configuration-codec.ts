@@ -22,7 +22,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
     witnesses,
     Object.entries(addresses),
     level,
-    // Only from `standbyLevel` on: older programs refuse a further field.
+    // Old configurations lack this field.
     ...(standby.length === 0 ? [] : [standby]),
   ]);
 }

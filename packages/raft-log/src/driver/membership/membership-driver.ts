@@ -9,6 +9,7 @@ import type { FeatureLevelRange } from '../levels.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { orderSetAside } from '../standby/set-aside.ts';
+import { isUnusedLog } from '../upgrade/old-levels.ts';
 import { findLevelRaise, findOwnAddressCorrection } from './automatic-changes.ts';
 import type { KnownMember } from './member-directory.ts';
 
@@ -39,6 +40,8 @@ export class MembershipDriver {
   readonly #standbyLagMs: (member: NodeId) => number | null;
   /** Feature levels of recently connected nodes, including refused ones. */
   readonly #recentLevels: PeerLevels;
+  /** The feature levels that accepted nodes have announced. */
+  readonly #announcedLevels = new Map<NodeId, FeatureLevelRange>();
   /** Texts that members announce about themselves. */
   readonly #about = new Map<NodeId, string>();
   /** The nodes that hold the feature level, including former members. */
@@ -49,6 +52,7 @@ export class MembershipDriver {
   readonly #duplicates = new Map<NodeId, { readonly text: string; readonly seenAtMs: number }>();
   readonly #removalListeners: ((removed: boolean) => void)[] = [];
   #reportedRemoved = false;
+  #hasWarnedOfHold = false;
   /** The entry of the newest configuration known to be committed. */
   #committedAt = 0;
   #checkAtMs = Number.NEGATIVE_INFINITY;
@@ -144,16 +148,16 @@ export class MembershipDriver {
     return this.#about.get(member) ?? null;
   }
 
-  authenticated({ node, about, levels, holdsLevel }: PeerHello): void {
-    if (holdsLevel) this.holding.add(node);
-    else this.holding.delete(node);
+  authenticated({ node, about, levels }: PeerHello): void {
     this.#about.set(node, about);
-    this.#context.announcedLevels.set(node, levels);
+    this.#announcedLevels.set(node, levels);
   }
 
   /** Notes an authenticated node, whether it is accepted or refused. */
   identified(hello: PeerHello): void {
     this.#recentLevels.add(hello.node, hello.levels, isNewWitness(hello));
+    if (hello.holdsLevel) this.holding.add(hello.node);
+    else this.holding.delete(hello.node);
   }
 
   reachable(peer: NodeId): void {
@@ -213,14 +217,27 @@ export class MembershipDriver {
   raiseLevel(status: RaftStatus): boolean {
     const context = this.#context;
     const levelsOf = (id: NodeId): FeatureLevelRange | null =>
-      context.isReachable(id) ? (context.announcedLevels.get(id) ?? null) : null;
+      context.isReachable(id) ? (this.#announcedLevels.get(id) ?? null) : null;
     const change = findLevelRaise(context.members, status, context.levels, levelsOf);
-    if (change === null) return false;
-    // A new cluster begins at level 1, and has no earlier version to return to.
-    if (context.members.level >= configurationLevel && this.levelHolders.length > 0) return false;
+    if (change === null || this.#isLevelHeld()) return false;
     const index = context.changeMembership(change);
     if (typeof index !== 'number') return false;
-    context.log.info(`all members support feature level ${change.level ?? 1}: it is in use from entry ${index} on`);
+    const supporters = change.level === context.levels.min ? 'a majority supports' : 'all members support';
+    context.log.info(`${supporters} feature level ${change.level ?? 1}: it is in use from entry ${index} on`);
+    return true;
+  }
+
+  #isLevelHeld(): boolean {
+    const { members, levels, storage, log } = this.#context;
+    const [holder] = this.levelHolders;
+    // A new cluster begins at level 1, and has no earlier version to return to.
+    if (holder === undefined || (members.level < configurationLevel && isUnusedLog(storage.recovered))) return false;
+    if (members.level < levels.min && !this.#hasWarnedOfHold) {
+      this.#hasWarnedOfHold = true;
+      log.warn(
+        `node ${holder} holds feature level ${members.level}, and this version needs level ${levels.min}: the broker has no master until you end the hold there, or start the old version again here`,
+      );
+    }
     return true;
   }
 }

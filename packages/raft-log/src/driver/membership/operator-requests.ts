@@ -17,7 +17,6 @@ import type { Address, NodeId } from '@lockstep/kernel';
 import type { MembershipChange } from '../../node/index.ts';
 import type { PendingReads } from '../cluster/pending-reads.ts';
 import type { DriverContext } from '../context.ts';
-import { configurationLevel, standbyLevel } from '../levels.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { ApplicationQuestions } from './application-questions.ts';
 import type { MemberQuestions } from './application-questions.ts';
@@ -185,7 +184,7 @@ export class OperatorRequests {
     return this.#requests.ask(to, question, timeoutMs);
   }
 
-  /** See `PeerEvents.uncalled`. Versions up to 0.8.0 refuse the request. */
+  /** See `PeerEvents.uncalled`. */
   askToRedial(peer: NodeId): void {
     void this.#requests.ask(peer, { type: 'redial', to: this.#context.options.node }, pingMs);
   }
@@ -268,11 +267,7 @@ export class OperatorRequests {
 
   async #changeHere(change: MembershipChange): Promise<MemberChangeResult> {
     const { clock, raft } = this.#context;
-    if (this.#context.members.level < configurationLevel) {
-      return refusal(
-        'a member runs an older program that does not support membership changes: upgrade all members first',
-      );
-    }
+    if (this.#context.isBelowFloor) return noLeader;
     const refused = this.#refuseIfHindered(change);
     if (refused !== null) return refused;
     const startedMs = clock.monotonicMs();
@@ -290,12 +285,7 @@ export class OperatorRequests {
   }
 
   /** Refuses to add a node that can't take part: the change would wait for it and block all others. */
-  #refuseIfHindered({ add = [], demote = [] }: MembershipChange): MemberChangeResult | null {
-    const { level } = this.#context.members;
-    if (level < standbyLevel && (demote.length > 0 || add.some(({ role }) => role === 'standby')))
-      return refusal(
-        `standby members need feature level ${standbyLevel}, and level ${level} is in use: upgrade and start all members first`,
-      );
+  #refuseIfHindered({ add = [] }: MembershipChange): MemberChangeResult | null {
     for (const { id, witness } of add) {
       const obstacle = this.#membership.obstacle(id, witness);
       if (obstacle !== null) return refusal(`node ${id}: ${obstacle}`);
@@ -331,8 +321,6 @@ export class OperatorRequests {
   /** Pings the members that seem alive, because one may have died since its last heartbeat. Even a refusal counts as an answer. */
   async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
     const { node } = this.#context.options;
-    // Programs that support only feature level 1 answer no pings.
-    if (this.#context.members.level < configurationLevel) return new Set();
     const asked = this.#membership.statuses.filter(({ id, alive }) => id !== node && alive);
     const answers = await Promise.all(asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs)));
     return new Set(asked.filter((_, i) => answers[i] === undefined).map(({ id }) => id));

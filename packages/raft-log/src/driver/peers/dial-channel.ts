@@ -2,8 +2,8 @@ import { NetworkError, ResumedConnection } from '@lockstep/kernel';
 import type { Address, Connection } from '@lockstep/kernel';
 import { authenticate } from './authenticate.ts';
 import { DialHandshake } from './handshake.ts';
-import { helloVersionOf, nonceBytes } from './peer-hello.ts';
-import type { ChannelKind, HelloVersion, HelloRefusal, PeerHello } from './peer-hello.ts';
+import { nonceBytes } from './peer-hello.ts';
+import type { ChannelKind, HelloRefusal, PeerHello } from './peer-hello.ts';
 import { connectTimeoutMs, HandshakeRun } from './handshake-run.ts';
 import type { PeerPorts, ValidatePeer } from './handshake-run.ts';
 
@@ -12,12 +12,6 @@ type DialPorts = Omit<PeerPorts, 'parseRecords' | 'frameBytesMax'>;
 /** The other member refuses the channel. The message gives the reason. */
 export class ChannelRefusedError extends Error {
   override readonly name = 'ChannelRefusedError';
-  /** The other member may accept a hello of the first layout. */
-  readonly readsOlder: boolean;
-  constructor({ code, text }: HelloRefusal, byPeer: boolean) {
-    super(text);
-    this.readsOlder = byPeer && code === 'version';
-  }
 }
 
 /**
@@ -31,29 +25,18 @@ export async function dialChannel(
   validate: ValidatePeer,
 ): Promise<Connection> {
   const { clock, random, network, secret, tls } = ports;
-  const local = ports.local();
-  const dial = async (version: HelloVersion): Promise<Connection> => {
-    const connection = await network.connect(address, connectTimeoutMs, tls ?? undefined);
-    const nonce = random.bytes(nonceBytes);
-    const handshake = new DialHandshake(local, kind, secret, nonce, (hello) => validate(hello, connection), version);
-    return new Promise((resolve, reject) => {
-      void new HandshakeRun(connection, handshake, clock, (result) => {
-        if (result.type === 'refused') return reject(new ChannelRefusedError(result.refusal, result.byPeer));
-        if (result.type === 'lost') return reject(result.error ?? new ChannelRefusedError(connectionClosed, false));
-        const channel = new ResumedConnection(connection, clock);
-        result.take(channel.transportHandlers);
-        resolve(channel);
-      });
+  const connection = await network.connect(address, connectTimeoutMs, tls ?? undefined);
+  const nonce = random.bytes(nonceBytes);
+  const handshake = new DialHandshake(ports.local(), kind, secret, nonce, (hello) => validate(hello, connection));
+  return new Promise((resolve, reject) => {
+    void new HandshakeRun(connection, handshake, clock, (result) => {
+      if (result.type === 'refused') return reject(new ChannelRefusedError(result.refusal.text));
+      if (result.type === 'lost') return reject(result.error ?? new ChannelRefusedError(connectionClosed));
+      const channel = new ResumedConnection(connection, clock);
+      result.take(channel.transportHandlers);
+      resolve(channel);
     });
-  };
-  const newest = helloVersionOf(local.levels);
-  try {
-    return await dial(newest);
-  } catch (error) {
-    const older = error instanceof ChannelRefusedError && error.readsOlder && newest > 1 && local.levels.min === 1;
-    if (!older) throw error;
-    return await dial(1);
-  }
+  });
 }
 
 /** The hello of an authenticated node of this broker, or why there is none. */
@@ -82,7 +65,4 @@ export async function tryHandshake(ports: DialPorts, address: Address): Promise<
 }
 
 const endOfTrial: HelloRefusal = { code: 'not-ready', text: 'the trial is over' };
-const connectionClosed: HelloRefusal = {
-  code: 'not-ready',
-  text: 'the connection was closed before the channel was accepted',
-};
+const connectionClosed = 'the connection was closed before the channel was accepted';

@@ -1,4 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { olderProgramText } from '../upgrade/old-levels.ts';
 import { encodePeerFrame } from './frames.ts';
 import {
   encodeAccepted,
@@ -7,10 +8,10 @@ import {
   encodeHello,
   encodeProof,
   encodeRefused,
-  helloVersionOf,
+  helloVersion,
   parseHandshakeFrame,
 } from './peer-hello.ts';
-import type { PeerHello, HelloVersion, PeerConnectionKind, LocalIdentity, HelloRefusal } from './peer-hello.ts';
+import type { PeerHello, PeerConnectionKind, LocalIdentity, HelloRefusal } from './peer-hello.ts';
 
 /** `accepted`: both sides have proved that they know the secret; `hello` is the other side's. */
 export type HandshakeOutcome =
@@ -44,11 +45,9 @@ const secretMismatch: HelloRefusal = {
 };
 const malformed: HelloRefusal = { code: 'malformed', text: 'it does not speak the peer protocol' };
 
-function wrongVersion(version: number, newest: HelloVersion): HelloRefusal {
-  return {
-    code: 'version',
-    text: `it speaks version ${version} of the peer protocol, this node version ${newest}`,
-  };
+function wrongVersion(version: number): HelloRefusal {
+  const newer = `it speaks version ${version} of the peer protocol, this node version ${helloVersion}`;
+  return { code: 'version', text: version < helloVersion ? olderProgramText : newer };
 }
 
 function refuse(refusal: HelloRefusal): HandshakeStep {
@@ -65,26 +64,20 @@ function endHandshake(refusal: HelloRefusal, byPeer: boolean): HandshakeStep {
 /** The handshake of the connecting side. */
 export class DialHandshake implements Handshake {
   readonly opening: readonly Uint8Array[];
-  readonly #version: HelloVersion;
   readonly #hello: Uint8Array;
   readonly #secret: Uint8Array | null;
   readonly #validate: ValidateHello;
   #answer: PeerHello | null = null;
 
-  /**
-   * `nonce` must be fresh. `version`: the layout of the hello; a peer that reads only an older layout answers with the
-   * refusal code `version`.
-   */
+  /** `nonce` must be fresh. */
   constructor(
     local: LocalIdentity,
     kind: PeerConnectionKind,
     secret: Uint8Array | null,
     nonce: Uint8Array,
     validate: ValidateHello,
-    version: HelloVersion = helloVersionOf(local.levels),
   ) {
-    this.#version = version;
-    this.#hello = encodeHello({ ...local, kind, nonce }, version);
+    this.#hello = encodeHello({ ...local, kind, nonce });
     this.opening = [encodePeerFrame(this.#hello)];
     this.#secret = secret;
     this.#validate = validate;
@@ -96,10 +89,10 @@ export class DialHandshake implements Handshake {
   }
 
   step(frame: Uint8Array): HandshakeStep {
-    const parsed = parseHandshakeFrame(frame, this.#version);
+    const parsed = parseHandshakeFrame(frame);
     if (parsed === null) return endHandshake(malformed, false);
     if (parsed.type === 'refused') return endHandshake(parsed.refusal, true);
-    if (parsed.type === 'wrong-version') return endHandshake(wrongVersion(parsed.version, this.#version), false);
+    if (parsed.type === 'wrong-version') return endHandshake(wrongVersion(parsed.version), false);
     if (this.#answer !== null) {
       if (parsed.type !== 'accepted') return endHandshake(malformed, false);
       return { send: [], outcome: { type: 'accepted', hello: this.#answer } };
@@ -134,13 +127,12 @@ export class AcceptHandshake implements Handshake {
   }
 
   step(frame: Uint8Array): HandshakeStep {
-    const newest = helloVersionOf(this.#local.levels);
-    const parsed = parseHandshakeFrame(frame, newest);
+    const parsed = parseHandshakeFrame(frame);
     if (parsed === null) return endHandshake(malformed, false);
-    if (parsed.type === 'wrong-version') return refuse(wrongVersion(parsed.version, newest));
+    if (parsed.type === 'wrong-version') return refuse(wrongVersion(parsed.version));
     if (this.#hello === null) {
       if (parsed.type !== 'hello') return endHandshake(malformed, false);
-      return this.#answerHello(parsed.hello, parsed.version, frame);
+      return this.#answerHello(parsed.hello, frame);
     }
     if (parsed.type !== 'proof') return endHandshake(malformed, false);
     if (!proofMatches(this.#expected, parsed.proof)) return refuse(secretMismatch);
@@ -149,10 +141,10 @@ export class AcceptHandshake implements Handshake {
     return { send: [encodePeerFrame(encodeAccepted())], outcome: { type: 'accepted', hello: this.#hello } };
   }
 
-  #answerHello(hello: PeerHello, version: HelloVersion, bytes: Uint8Array): HandshakeStep {
+  #answerHello(hello: PeerHello, bytes: Uint8Array): HandshakeStep {
     this.#hello = hello;
     const answer = { ...this.#local, kind: hello.kind, nonce: this.#nonce };
-    const signed = encodeAnswerHello(answer, version);
+    const signed = encodeAnswerHello(answer);
     this.#expected = makeProof(this.#secret, 'dialler', bytes, signed);
     const proof = makeProof(this.#secret, 'acceptor', bytes, signed);
     return { send: [encodePeerFrame(encodeAnswer(signed, proof))], outcome: null };

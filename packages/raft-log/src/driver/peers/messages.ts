@@ -8,7 +8,7 @@ export interface Announce {
   readonly clusterId: string | null;
   /** The encoded configuration in use, from which a joining node learns the other members. Null: none, or not sent. */
   readonly configuration: Uint8Array | null;
-  /** The sender's committed history (`DivergentPeers`). Versions up to 0.2 send none, and ignore it. */
+  /** The sender's committed history (`DivergentPeers`). */
   readonly history: readonly number[];
 }
 /** The founding node asks the others to store the state `founding` with this cluster id. */
@@ -127,22 +127,6 @@ export function isTransferMessage(message: MeaningfulMessage): message is Snapsh
 
 export function isRequestMessage(message: MeaningfulMessage): message is RequestMessage {
   return message.type === 'ask' || message.type === 'answer';
-}
-
-const levelTwoTypes: ReadonlySet<PeerMessage['type']> = new Set([
-  'shape',
-  'snapshotWorking',
-  'recordsWant',
-  'records',
-  'ask',
-  'answer',
-]);
-
-/**
- * The lowest feature level that includes this message; it must not be sent to a member that supports only lower levels.
- */
-export function levelOfMessage({ type }: PeerMessage): number {
-  return levelTwoTypes.has(type) ? 2 : 1;
 }
 
 /** Whether a leader sends this message regularly to each of its members. */

@@ -2,8 +2,8 @@ import type { Address, Connection, Timer } from '@lockstep/kernel';
 import { NetworkError } from '@lockstep/kernel';
 import { tryHandshake } from './dial-channel.ts';
 import { DialHandshake } from './handshake.ts';
-import { helloVersionOf, nonceBytes } from './peer-hello.ts';
-import type { PeerHello, HelloVersion, HelloRefusal } from './peer-hello.ts';
+import { nonceBytes } from './peer-hello.ts';
+import type { PeerHello, HelloRefusal } from './peer-hello.ts';
 import { connectTimeoutMs, discardConnection, HandshakeRun } from './handshake-run.ts';
 import type { HandshakeResult, PeerPorts, ValidatePeer } from './handshake-run.ts';
 
@@ -59,11 +59,6 @@ export class OutgoingPeerConnection {
   #attempt = 0;
   /** Consecutive handshakes that the other side closed. */
   #closedHandshakes = 0;
-  /**
-   * The newest hello layout that the peer reads, after it refused a newer one; null: not known. Reset after each
-   * successful connection.
-   */
-  #helloVersion: HelloVersion | null = null;
   #upSinceMs = 0;
   #isProbing = false;
   #pending: Uint8Array[] = [];
@@ -204,8 +199,7 @@ export class OutgoingPeerConnection {
   #connected(connection: Connection): void {
     const { clock, random, secret, local } = this.#ports;
     const validateHello = (hello: PeerHello): HelloRefusal | null => this.#events.validate(hello, connection);
-    const version = this.#helloVersion ?? helloVersionOf(local().levels);
-    const handshake = new DialHandshake(local(), 'raft', secret, random.bytes(nonceBytes), validateHello, version);
+    const handshake = new DialHandshake(local(), 'raft', secret, random.bytes(nonceBytes), validateHello);
     this.#handshake = new HandshakeRun(connection, handshake, clock, (result) => {
       this.#handshake = null;
       this.#handshakeEnded(connection, result, handshake.answer);
@@ -214,7 +208,6 @@ export class OutgoingPeerConnection {
 
   #handshakeEnded(connection: Connection, result: HandshakeResult, answer: PeerHello | null): void {
     if (result.type === 'refused') {
-      if (this.#fallBackToFirstHello(result.refusal, result.byPeer)) return;
       this.#retryAfter(rejectedMs);
       this.#events.rejected(result.refusal, result.byPeer, answer);
       return;
@@ -225,8 +218,6 @@ export class OutgoingPeerConnection {
       return;
     }
     this.#closedHandshakes = 0;
-    // The next connection tries the newest layout of the hello again, because the peer may have been upgraded by then.
-    this.#helloVersion = null;
     this.#state = 'up';
     this.#connection = connection;
     this.run = result.hello.run;
@@ -241,17 +232,6 @@ export class OutgoingPeerConnection {
       },
     });
     this.#events.connected(result.hello);
-  }
-
-  /** A program of feature level 1 refuses any hello but the first layout, so the link falls back to that one. */
-  #fallBackToFirstHello({ code }: HelloRefusal, byPeer: boolean): boolean {
-    const { levels } = this.#ports.local();
-    const older = byPeer && code === 'version' && this.#helloVersion === null && levels.min === 1 && levels.max > 1;
-    this.#helloVersion = older ? 1 : null;
-    if (!older) return false;
-    this.#state = 'waiting';
-    this.dial();
-    return true;
   }
 
   #reportUntrusted(error: unknown): void {

@@ -1,20 +1,10 @@
 import { decodeText, decodeTextStrictly, encodeText, NetworkReader } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import { conditionLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { TakeoverNotice } from '../standby/takeover-notice.ts';
 
-/**
- * The layout of a hello. 1: the first version; its sender supports feature level 1 only. 2: contains the sender's
- * feature levels, and ends with bytes that this program ignores, so that later levels need no third layout. An answer
- * has the layout of the hello.
- */
-export type HelloVersion = 1 | 2;
-
-/** The newest layout that a node with these feature levels reads and writes. */
-export function helloVersionOf(levels: FeatureLevelRange): HelloVersion {
-  return levels.max === 1 ? 1 : 2;
-}
+/** The layout of a hello. It ends with bytes that this program ignores, so that later levels need no new layout. */
+export const helloVersion = 2;
 
 const magic = encodeText('LKSP');
 const textBytesMax = 255;
@@ -28,7 +18,7 @@ export type MemberState = 'blank' | 'founding' | 'founded';
 
 /**
  * The purpose of a channel to the master. `sessions`: serves the node's own clients. `link`: forwards the traffic of
- * another logical broker that has connected to the node. `host-link`: the same for a virtual host, from feature level 5.
+ * another logical broker that has connected to the node. `host-link`: the same for a virtual host.
  */
 export type ChannelKind = 'sessions' | 'link' | 'host-link';
 
@@ -64,15 +54,15 @@ export interface LocalIdentity {
   readonly levels: FeatureLevelRange;
   /** The feature level in use, as far as the node knows. */
   readonly level: number;
-  /** See `ReplicatedLogOptions.holdsLevel`. It travels with the condition, and versions before 0.9 ignore it. */
+  /** See `ReplicatedLogOptions.holdsLevel`. It travels with the condition. */
   readonly holdsLevel?: true;
   /** The node becomes a witness when it founds a cluster. */
   readonly witness: boolean;
-  /** Changes whenever the process starts; empty in layout 1, which lacks it. */
+  /** Changes whenever the process starts. */
   readonly run: string;
-  /** Versions before 0.7 leave it out. */
+  /** Versions before 0.7 leave it out. Their hellos are still read, to refuse them with a reason. */
   readonly condition?: NodeCondition;
-  /** The index of the last entry on the node's disk. It follows the condition. Versions before 0.10 leave it out. */
+  /** The index of the last entry on the node's disk. It follows the condition. */
   readonly logEnd?: number;
   /** The node's wall clock, in milliseconds since the epoch. It follows `logEnd`. Versions before 0.11 leave it out. */
   readonly clockMs?: number;
@@ -106,7 +96,7 @@ export type RefusalCode =
 export interface HelloRefusal {
   readonly code: RefusalCode;
   readonly text: string;
-  /** Only with `removed`: the sender's history (`encodeHistory`). See `removalHistoryLevel`. */
+  /** Only with `removed`: the sender's history (`encodeHistory`). */
   readonly history?: readonly number[];
   /** The dialler sends its proof although it refuses the other side, so that the other side judges the meeting too. */
   readonly sendsProof?: boolean;
@@ -119,7 +109,7 @@ export interface HelloRefusal {
 const tag = { hello: 1, answer: 2, proof: 3, accepted: 4, refused: 5 } as const;
 
 export type HandshakeFrame =
-  | { readonly type: 'hello'; readonly hello: PeerHello; readonly version: HelloVersion }
+  | { readonly type: 'hello'; readonly hello: PeerHello }
   | { readonly type: 'answer'; readonly hello: PeerHello; readonly signed: Uint8Array; readonly proof: Uint8Array }
   | { readonly type: 'proof'; readonly proof: Uint8Array }
   | { readonly type: 'accepted' }
@@ -198,34 +188,30 @@ function boundedText(text: string): Uint8Array {
   return encodeText(text).subarray(0, textBytesMax);
 }
 
-function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint8Array {
+function writeHello(type: number, hello: PeerHello): Uint8Array {
+  // The takeover's leader has a text of its own, because the extension has no room for it.
   const leader = hello.replaces ? { id: hello.node, address: hello.replaces.address } : hello.takeover?.leader;
-  const writer = new Writer()
+  return new Writer()
     .byte(type)
     .raw(magic)
     .byte(0)
-    .byte(version)
+    .byte(helloVersion)
     .byte(kinds.indexOf(hello.kind))
-    .byte(states.indexOf(hello.state));
-  if (version === 2) {
-    writer
-      .byte(hello.levels.min)
-      .byte(hello.levels.max)
-      .byte(hello.level)
-      .byte(hello.witness ? 1 : 0);
-  }
-  writer
+    .byte(states.indexOf(hello.state))
+    .byte(hello.levels.min)
+    .byte(hello.levels.max)
+    .byte(hello.level)
+    .byte(hello.witness ? 1 : 0)
     .short(boundedText(hello.broker))
     .short(boundedText(hello.node))
     .short(boundedText(hello.clusterId ?? ''))
     .short(boundedText(hello.incarnation))
     .short(boundedText(hello.about))
-    // The takeover's leader. It is here because the extension has no room for it. Versions before 0.5 ignore this text.
-    .short(boundedText(leader === undefined || version === 1 ? '' : `${leader.id}=${leader.address}`));
-  if (version === 2) writer.short(boundedText(hello.run));
-  writer.raw(hello.nonce);
-  if (version === 2) writer.short(writeExtension(hello));
-  return writer.done();
+    .short(boundedText(leader === undefined ? '' : `${leader.id}=${leader.address}`))
+    .short(boundedText(hello.run))
+    .raw(hello.nonce)
+    .short(writeExtension(hello))
+    .done();
 }
 
 const takeoverTag = 1;
@@ -240,12 +226,11 @@ const holdBit = 32;
 
 /**
  * The extension of a hello: a notice, the condition, the end of the log, and the clock. Each program ignores the bytes
- * that it does not know: below feature level 5 the whole extension, below `conditionLevel` everything after the notice,
- * below version 0.10 everything after the condition, and below 0.11 everything after the end of the log.
+ * that it does not know: version 0.10.0 everything after the end of the log.
  */
 function writeExtension(hello: PeerHello): Uint8Array {
   const notice = writeNotice(hello);
-  if (hello.condition === undefined || hello.levels.max < conditionLevel) return notice ?? new Uint8Array(0);
+  if (hello.condition === undefined) return notice ?? new Uint8Array(0);
   const { role, restore, isStandby } = hello.condition;
   const condition = roles.indexOf(role) | (phases.indexOf(restore) << 2) | (isStandby ? standbyBit : 0);
   const writer = new Writer()
@@ -309,13 +294,13 @@ function readNotice(reader: Reader, leaderText: string): Pick<PeerHello, 'takeov
 }
 
 /** Texts are cut at 255 bytes. */
-export function encodeHello(hello: PeerHello, version: HelloVersion): Uint8Array {
-  return writeHello(tag.hello, hello, version);
+export function encodeHello(hello: PeerHello): Uint8Array {
+  return writeHello(tag.hello, hello);
 }
 
 /** Encodes the part of the acceptor's answer that the proofs cover. */
-export function encodeAnswerHello(hello: PeerHello, version: HelloVersion): Uint8Array {
-  return writeHello(tag.answer, hello, version);
+export function encodeAnswerHello(hello: PeerHello): Uint8Array {
+  return writeHello(tag.answer, hello);
 }
 
 export function encodeAnswer(signed: Uint8Array, proof: Uint8Array): Uint8Array {
@@ -345,14 +330,14 @@ function parseRefused(reader: Reader): HandshakeFrame | null {
   return { type: 'refused', refusal: history.length === 0 ? { code, text } : { code, text, history } };
 }
 
-/** Null when the bytes are not a frame of this handshake. Reads layouts up to `newest`. */
-export function parseHandshakeFrame(bytes: Uint8Array, newest: HelloVersion): HandshakeFrame | null {
+/** Null when the bytes are not a frame of this handshake. */
+export function parseHandshakeFrame(bytes: Uint8Array): HandshakeFrame | null {
   const reader = new Reader(bytes);
   const type = reader.byte();
   switch (type) {
     case tag.hello:
     case tag.answer:
-      return parseHello(reader, type, bytes, newest);
+      return parseHello(reader, type, bytes);
     case tag.proof: {
       const proof = reader.short();
       return reader.isComplete ? { type: 'proof', proof } : null;
@@ -366,36 +351,36 @@ export function parseHandshakeFrame(bytes: Uint8Array, newest: HelloVersion): Ha
   }
 }
 
-function parseHello(reader: Reader, type: number, bytes: Uint8Array, newest: HelloVersion): HandshakeFrame | null {
+function parseHello(reader: Reader, type: number, bytes: Uint8Array): HandshakeFrame | null {
   const found = reader.take(magic.length);
   if (!reader.isValid || found.some((byte, at) => byte !== magic[at])) return null;
   const version = reader.byte() * 256 + reader.byte();
   if (!reader.isValid) return null;
-  // The rest of a newer hello may have any layout.
-  if ((version !== 1 && version !== 2) || version > newest) return { type: 'wrong-version', version };
-  const hello = readHello(reader, version);
+  // The rest of such a hello may have any layout.
+  if (version !== helloVersion) return { type: 'wrong-version', version };
+  const hello = readHello(reader);
   if (hello === null) return null;
-  if (type === tag.hello) return reader.isComplete ? { type: 'hello', hello, version } : null;
+  if (type === tag.hello) return reader.isComplete ? { type: 'hello', hello } : null;
   const signed = bytes.subarray(0, reader.at);
   const proof = reader.short();
   return reader.isComplete ? { type: 'answer', hello, signed, proof } : null;
 }
 
-function readHello(reader: Reader, version: HelloVersion): PeerHello | null {
+function readHello(reader: Reader): PeerHello | null {
   const kind = kinds[reader.byte()];
   const state = states[reader.byte()];
-  const levels = version === 1 ? { min: 1, max: 1 } : { min: reader.byte(), max: reader.byte() };
-  const level = version === 1 ? 1 : reader.byte();
-  const witness = version === 1 ? 0 : reader.byte();
+  const levels = { min: reader.byte(), max: reader.byte() };
+  const level = reader.byte();
+  const witness = reader.byte();
   const broker = reader.shortText();
   const node = reader.shortText() as NodeId;
   const cluster = reader.shortText();
   const incarnation = reader.shortText();
   const about = reader.shortText();
   const leader = reader.shortText();
-  const run = version === 1 ? '' : reader.shortText();
+  const run = reader.shortText();
   const nonce = reader.take(nonceBytes);
-  const extension = version === 2 ? readExtension(reader.short(), leader) : {};
+  const extension = readExtension(reader.short(), leader);
   if (!reader.isValid || kind === undefined || kind === null || state === undefined) return null;
   const clusterId = cluster === '' ? null : cluster;
   if ((clusterId === null) !== (state === 'blank') || levels.min < 1 || levels.max < levels.min) return null;

@@ -13,7 +13,6 @@ import { IncomingPeerConnection } from './incoming-peer-connection.ts';
 import { authenticate } from './authenticate.ts';
 import { RecurringProblemLogger } from './recurring-problem-logger.ts';
 import { encodeMessage } from './message-codec.ts';
-import { levelOfMessage } from './messages.ts';
 import type { Announce, MeaningfulMessage, PeerMessage } from './messages.ts';
 import { isRefused, OutgoingPeerConnection } from './outgoing-peer-connection.ts';
 import { discardConnection, HandshakeRun } from './handshake-run.ts';
@@ -96,8 +95,6 @@ interface Peer {
   detours: DetourFinder;
   incoming: IncomingPeerConnection | null;
   readonly check: ConnectionCheck;
-  /** The highest feature level that it supports; messages of higher levels are not sent to it. */
-  levelMax: number;
   /**
    * The processes that have connected as this node, newest last. If process 1 connects again after process 2 has
    * replaced it, process 1 was never stopped, and both run as this node.
@@ -212,7 +209,7 @@ export class PeerTransport {
    */
   send(to: NodeId, message: PeerMessage): void {
     const peer = this.#peers.get(to);
-    if (peer === undefined || !peer.outgoing.isUp || levelOfMessage(message) > peer.levelMax) return;
+    if (peer === undefined || !peer.outgoing.isUp) return;
     const hasEntries = message.type === 'append' && message.entries.length > 0;
     if (hasEntries && peer.outgoing.bufferedBytes > this.#options.bufferedBytesMax) {
       peer.hasDroppedEntries = true;
@@ -351,7 +348,7 @@ export class PeerTransport {
 
   #addPeer(id: NodeId, address: Address): Peer {
     const outgoing = this.#makeOutgoing(id, address);
-    const initialState = { incoming: null, levelMax: 1, runs: [], original: null, hasDroppedEntries: false, idleMs: 0 };
+    const initialState = { incoming: null, runs: [], original: null, hasDroppedEntries: false, idleMs: 0 };
     const detours = new DetourFinder(id, outgoing, this.#options);
     const check = new ConnectionCheck(this.#options);
     const peer: Peer = { id, outgoing, detours, check, uncalledMs: null, ...initialState };
@@ -366,7 +363,6 @@ export class PeerTransport {
         this.#problems.resolve(`${id} rejected`);
         const peer = this.#peers.get(id);
         if (peer !== undefined) {
-          peer.levelMax = hello.levels.max;
           peer.check.forgetRefusals();
           peer.detours.connected(hello);
           dropEarlierProcess(peer, hello);

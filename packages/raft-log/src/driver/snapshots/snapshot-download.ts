@@ -10,7 +10,6 @@ import { findMissingRecords } from '../records/record-requests.ts';
 import type { DownloadResult } from '../records/record-requests.ts';
 import type { SnapshotReceiver } from '../storage/snapshot-files.ts';
 import type { SnapshotRestore, StateMachine } from '../types.ts';
-import type { LevelLogger } from './level-logger.ts';
 
 /** A complete and verified snapshot, with the live records that its state refers to. */
 export interface DownloadedSnapshot extends DownloadResult {
@@ -48,7 +47,6 @@ export class SnapshotDownload {
   readonly #fetcher: RecordFetcher;
   readonly #maintenance: Pick<StoreMaintenance, 'makeRoomFor'>;
   readonly #room: Pick<FollowerRoom, 'pause'>;
-  readonly #levelLogger: LevelLogger;
   readonly #onArrived: (snapshot: DownloadedSnapshot) => void;
   #incoming: Incoming | null = null;
   /** A write or an installation is in progress: messages that arrive meanwhile are repetitions, or will be repeated. */
@@ -63,14 +61,12 @@ export class SnapshotDownload {
     fetcher: RecordFetcher,
     maintenance: Pick<StoreMaintenance, 'makeRoomFor'>,
     room: Pick<FollowerRoom, 'pause'>,
-    levelLogger: LevelLogger,
     onArrived: (snapshot: DownloadedSnapshot) => void,
   ) {
     this.#context = context;
     this.#fetcher = fetcher;
     this.#maintenance = maintenance;
     this.#room = room;
-    this.#levelLogger = levelLogger;
     this.#onArrived = onArrived;
   }
 
@@ -195,10 +191,6 @@ export class SnapshotDownload {
     if (this.#incoming !== incoming) return;
     if (missing.size > 0) {
       log.info(`received the snapshot's state; fetching ${missing.size} of its ${live.size} live records`);
-      const others = [...members.stateHolders, ...members.witnesses].filter(
-        (id) => id !== from && context.isReachable(id),
-      );
-      this.#levelLogger.checkOwnNode(missing.size, [...others, from]);
     }
     const startedMs = clock.monotonicMs();
     const result = await this.#downloadRecords(incoming, missing, live);

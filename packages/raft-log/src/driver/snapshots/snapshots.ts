@@ -11,7 +11,6 @@ import { readPayloads } from '../records/payload-reader.ts';
 import type { PayloadRead } from '../records/payload-reader.ts';
 import { RecordFetcher } from '../records/record-fetcher.ts';
 import { RecordServer } from '../records/record-server.ts';
-import { LevelLogger } from './level-logger.ts';
 import { LogRetention } from './log-retention.ts';
 import { SnapshotDownload } from './snapshot-download.ts';
 import type { DownloadedSnapshot } from './snapshot-download.ts';
@@ -40,7 +39,6 @@ export class Snapshots {
   readonly #sender: SnapshotSender;
   readonly #retention: LogRetention;
   readonly #download: SnapshotDownload;
-  readonly #levelLogger: LevelLogger;
   readonly #maintenance: StoreMaintenance;
   /** This node has begun to send a snapshot, and may still keep old segments of the log for the receiver. */
   #hasSent = false;
@@ -54,7 +52,6 @@ export class Snapshots {
     this.#context = context;
     this.#raft = raft;
     this.isWitness = isWitness(options, storage);
-    this.#levelLogger = new LevelLogger(context);
     this.#fetcher = new RecordFetcher(context);
     this.#server = new RecordServer(context, this.isWitness, (positions) => void repair(positions));
     this.#sender = new SnapshotSender(context, (peer, index, delivered) => this.#onSent(peer, index, delivered));
@@ -68,7 +65,7 @@ export class Snapshots {
       this.#reportSnapshot();
     });
     this.#maintenance = new StoreMaintenance(context, () => this.taker.kept, repair);
-    this.#download = new SnapshotDownload(context, this.#fetcher, this.#maintenance, room, this.#levelLogger, (one) =>
+    this.#download = new SnapshotDownload(context, this.#fetcher, this.#maintenance, room, (one) =>
       this.#onArrived(one),
     );
     storage.setLogRetention(() => this.#heldIndex);
@@ -87,7 +84,6 @@ export class Snapshots {
   /** Sends the newest snapshot to a follower. */
   send(peer: NodeId): void {
     this.#hasSent = true;
-    this.#levelLogger.checkPeer(peer, this.taker.durableSnapshot.live.size);
     void this.#sender.begin(peer, this.#raft.term);
   }
 
@@ -144,7 +140,6 @@ export class Snapshots {
     if (received === null) return;
     this.taker.installed();
     this.#maintenance.wake();
-    this.#levelLogger.ownNodeRecovered();
     context.log.info(`installed the snapshot from node ${received.from}: the state is that of entry ${index}`);
     this.#download.concluded(received);
     this.#server.completeAt = received.completeAt;
@@ -161,7 +156,6 @@ export class Snapshots {
 
   /** Messages reach the peer from now on; earlier ones may be lost. */
   onReconnect(peer: NodeId): void {
-    this.#levelLogger.peerRecovered(peer);
     this.#sender.onReconnect(peer);
     this.#server.dropRequests(peer);
     this.#fetcher.onReconnect(peer);
@@ -202,10 +196,8 @@ export class Snapshots {
   }
 
   #onSent(peer: NodeId, index: number, delivered: boolean): void {
-    if (delivered) {
-      this.#retention.begin(peer, index);
-      this.#levelLogger.peerRecovered(peer);
-    } else this.taker.checkNewest();
+    if (delivered) this.#retention.begin(peer, index);
+    else this.taker.checkNewest();
     this.#context.input({ type: 'snapshotSent', peer, index, delivered });
   }
 

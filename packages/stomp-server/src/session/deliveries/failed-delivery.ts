@@ -38,11 +38,11 @@ export function findFailedDelivery(
 
 /**
  * Returns the field `error` of a settlement, which becomes `dead-letter-error`: the text as one line, truncated.
- * Returns no field if the text is empty, or the cluster lacks the feature.
+ * Returns no field if the text is empty.
  */
-export function toSettlementError({ broker }: SessionContext, text: string): Pick<Settlement, 'error'> {
+export function toSettlementError(text: string): Pick<Settlement, 'error'> {
   const line = escapeControls(text.replace(/\s+/g, ' ').trim().slice(0, deadLetterErrorBytesMax));
-  if (line === '' || !broker.hasFeature('deadLetterErrors')) return {};
+  if (line === '') return {};
   const bytes = Buffer.alloc(deadLetterErrorBytesMax);
   return { error: bytes.toString('utf8', 0, bytes.write(line)) };
 }

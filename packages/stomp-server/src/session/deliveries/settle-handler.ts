@@ -42,7 +42,7 @@ export class SettleHandler {
     if (action === 'keep') return this.#keep(frame);
     if (action === FORGET) return this.#forget(frame);
     const text = frame.header('error');
-    return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
+    return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(text) });
   }
 
   /**
@@ -218,11 +218,8 @@ function readNackAction(frame: Frame, context: SessionContext): SettlementAction
   const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
   if (outcome === 'release') return { outcome: 'return' };
   if (outcome === 'forget') return FORGET;
-  if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
-  if (outcome === 'keep') return context.refuseUnsupported('pulls', 'NACK', 'action keep') ?? outcome;
-  if (outcome === 'rollback') return context.refuseUnsupported('rollbacks', 'NACK', 'action rollback') ?? { outcome };
-  const refusal = outcome === 'postpone' ? context.refuseUnsupported('postponements', 'NACK', 'action postpone') : null;
-  if (refusal !== null) return refusal;
+  if (outcome === 'keep') return outcome;
+  if (outcome === 'dead-letter' || outcome === 'discard' || outcome === 'rollback') return { outcome };
   if (delayMs !== null) return { outcome: outcome === 'postpone' ? 'return' : 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';

@@ -1,5 +1,5 @@
 // The key of a SEND, and the permissions for keys and handles (ADR 0057).
-import { featureLevels, isComposite, noAttributes, withMessageKey } from '@lockstep/core';
+import { isComposite, noAttributes, withMessageKey } from '@lockstep/core';
 import type { KeyResult, MessageKey, NewMessage, Plan, SendPlan } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
@@ -7,7 +7,7 @@ import type { Frame, FrameWriter } from '../../codec/index.ts';
 import { readHeader } from '../../headers/header-rule.ts';
 import { jobQueueHeader, keyHeaders } from '../../headers/key-headers.ts';
 import type { KeyHeaders } from '../../headers/key-headers.ts';
-import { belowFeatureLevel, FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import { resolveDestinations } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import type { SessionContext } from '../session-context.ts';
@@ -73,14 +73,13 @@ function readKeyHeaders(frame: Frame): KeyHeaders | FrameError {
 }
 
 /** Null: the frame has no key. `HeaderMatrix` checks the kind of the destination. */
-export function readKey(frame: Frame, destination: string, { broker }: SessionContext): KeyHeaders | FrameError | null {
+export function readKey(frame: Frame, destination: string): KeyHeaders | FrameError | null {
   const key = readKeyHeaders(frame);
   if (key instanceof FrameError) return key;
   if (key.name === '') {
     const isMeant = key.action !== null || key.alias !== '' || frame.header(KEY) === '';
     return isMeant ? refuse(`${KEY} is missing or empty`, 'Write the key of the message.') : null;
   }
-  if (!broker.hasFeature('keys')) return belowFeatureLevel('SEND', `keys need feature level ${featureLevels.keys}`);
   if (isComposite(destination)) return refuse(`${KEY} for several destinations`, 'A key belongs to one queue.');
   if (key.action === 'ask' && frame.header('transaction') !== undefined)
     return refuse(`${ACTION}:ask in a transaction`, 'Ask outside the transaction.');

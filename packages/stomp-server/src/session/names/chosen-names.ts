@@ -1,10 +1,10 @@
-import { featureLevels, joinComposite, splitComposite } from '@lockstep/core';
+import { joinComposite, splitComposite } from '@lockstep/core';
 import type { Access, Action, Plan } from '@lockstep/core';
 import { bareName, bareNameBytesMax, chosenNameOf, drawFullName, homeBrokerOf, quoteForError } from '@lockstep/kernel';
 import type { Random, SessionId } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
-import { belowFeatureLevel, FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import type { CatchUp } from '../catch-up.ts';
 import type { Deliveries } from '../deliveries/deliveries.ts';
 import type { StompLimits } from '../limits.ts';
@@ -58,15 +58,9 @@ export class ChosenNames {
 
   /** Returns why the session cannot use named temporary destinations at all; null: it can. */
   refuseUse(command: string, written: string): FrameError | null {
-    const { broker, restricted } = this.#context;
-    const where = `${command} ${quoteForError(written)}`;
-    if (restricted !== null)
-      return new FrameError({ code: 'forbidden', message: `${where}: this is closed to restricted users` });
-    if (broker.hasFeature('namedTemporaries')) return null;
-    return belowFeatureLevel(
-      where,
-      `named temporary destinations need feature level ${featureLevels.namedTemporaries}`,
-    );
+    if (this.#context.restricted === null) return null;
+    const message = `${command} ${quoteForError(written)}: this is closed to restricted users`;
+    return new FrameError({ code: 'forbidden', message });
   }
 
   /** The full name for a SEND or SUBSCRIBE. Only the holder may subscribe. */

@@ -1,13 +1,13 @@
 // The headers of named schedules (ADR 0050).
 import { createHash } from 'node:crypto';
-import { endlessRepeat, featureLevels, isAmbiguousTimeZone, isComposite } from '@lockstep/core';
+import { endlessRepeat, isAmbiguousTimeZone, isComposite } from '@lockstep/core';
 import type { MessageSchedule, NewMessage } from '@lockstep/core';
 
 import { HeaderSearch } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
 import { versionOf } from '../../codec/envelope.ts';
-import { belowFeatureLevel, FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import type { HostBroker } from '../names/host-broker.ts';
 
 const NAME = 'lockstep-schedule';
@@ -54,10 +54,8 @@ export function toNamedSchedule(frame: HeaderSource, headers: SendHeaders): Mess
 export function completeNamedSchedule(
   message: NewMessage,
   destination: string,
-  broker: Pick<HostBroker, 'hasFeature' | 'scheduleDigestOf'>,
+  broker: Pick<HostBroker, 'scheduleDigestOf'>,
 ): NewMessage | FrameError {
-  if (!broker.hasFeature('namedSchedules'))
-    return belowFeatureLevel('SEND', `named schedules need feature level ${featureLevels.namedSchedules}`);
   if (isComposite(destination))
     return refuse('a named schedule for several destinations', 'A name belongs to one queue or topic.');
   const { envelope, headerBlock, body } = message;

@@ -154,7 +154,7 @@ export class SendHandler {
   ): FrameError | null {
     const context = this.#context;
     const { destination } = target.plan;
-    const key = readKey(frame, destination, context);
+    const key = readKey(frame, destination);
     if (key instanceof FrameError) return key;
     const action = key?.action ?? 'keep';
     if (action === 'ask') return this.#ask(frame, destination, key!.name);

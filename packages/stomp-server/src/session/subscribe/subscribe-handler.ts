@@ -408,15 +408,14 @@ export class SubscribeHandler {
   #drainWorker(subscription: Subscription): void {
     const { broker, id: session } = this.#context;
     if (subscription.mode === 'auto') return this.#endSubscription(subscription, undefined);
-    if (!subscription.isDraining && broker.hasFeature('workers'))
+    if (!subscription.isDraining)
       broker.submit({ type: 'drain', session, subscription: subscription.number, withdrawn: [] });
     subscription.isDraining = true;
   }
 
   /** A mistaken id must not let messages return unmarked that the application has seen. */
   #refuseLastSeen(lastSeen: string, subscription: Subscription | undefined): FrameError | null {
-    const refusal = this.#context.refuseUnsupported('pulls', 'UNSUBSCRIBE', 'lockstep-last-seen');
-    if (refusal !== null || subscription === undefined) return refusal;
+    if (subscription === undefined) return null;
     if (lastSeen === 'none' || this.#context.deliveries.hasDelivered(lastSeen)) return null;
     return new FrameError({
       code: 'invalid-frame',

@@ -1,6 +1,5 @@
 import {
   explainSelectorError,
-  featureLevels,
   noConsumerAttributes,
   parseSelector,
   Selector,
@@ -22,7 +21,7 @@ import {
   withConsumerOptions,
 } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
-import { belowFeatureLevel, FrameError, missingHeader } from '../frame-error.ts';
+import { FrameError, missingHeader } from '../frame-error.ts';
 import { findNamedQueue } from '../names/named-queue.ts';
 
 import type {
@@ -91,11 +90,6 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const source = withConsumerOptions(frame, written);
   const asked = readHeaders(source, headers);
   if (asked instanceof FrameError) return asked;
-  if (asked.isSelectorTyped && !context.broker.hasFeature('typedSelectors'))
-    return belowFeatureLevel(
-      'SUBSCRIBE',
-      `lockstep-typed-selector needs feature level ${featureLevels.typedSelectors}`,
-    );
   const parts =
     asked.isBrowser && namesForwardQueue(written)
       ? [written]
@@ -152,8 +146,7 @@ function refusePull(
       hint: 'Use prefetch-count:1, and acknowledge each message to get the next.',
     });
   }
-  const unsupported = context.refuseUnsupported('pulls', 'SUBSCRIBE', 'lockstep-pull');
-  return unsupported ?? context.restricted?.refuseKeeping('SUBSCRIBE') ?? null;
+  return context.restricted?.refuseKeeping('SUBSCRIBE') ?? null;
 }
 
 function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {
