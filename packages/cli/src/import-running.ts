@@ -1,5 +1,4 @@
 import type { ListedHost } from '@lockstep/admin';
-import { featureLevels } from '@lockstep/core';
 import { defaultHost, isText, plainName } from '@lockstep/kernel';
 
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
@@ -164,21 +163,11 @@ async function importMissing(
 ): Promise<boolean> {
   const broker = await BrokerView.open(ports);
   const isDamaged = await isDamagedExport(file, { partial }, ports);
-  const report =
-    broker === null || isDamaged
-      ? null
-      : await reconcileWith(
-          broker,
-          [file],
-          { yes: true, json, partial, fromEntry: null, isForSuccessors: true },
-          ports,
-        );
+  const report = isDamaged
+    ? null
+    : await reconcileWith(broker, [file], { yes: true, json, partial, fromEntry: null, isForSuccessors: true }, ports);
   if (report === null || typeof report === 'string') {
-    const why = isDamaged
-      ? 'it is damaged'
-      : broker === null
-        ? `that needs feature level ${featureLevels.reconciliations}`
-        : 'the broker has not replaced its cluster';
+    const why = isDamaged ? 'it is damaged' : 'the broker has not replaced its cluster';
     ports.warn(`${file} is not compared with the broker, because ${why}, ${doubles}`);
     return false;
   }

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { checkDocument, editEntry, findValuesAboveLevel } from '../src/index.ts';
+import { checkDocument, editEntry } from '../src/index.ts';
 
 const virtualHosts = [{ name: 'shop' }, { name: 'blog' }];
 
@@ -59,10 +59,5 @@ t.test('an entry that can match nothing gets a warning with the right spelling o
     { host: '*', match: '>' },
   ];
   t.match(checkDocument({ virtualHosts, destinations: hidden }).join('\n'), /^[^\n]*never applies in host shop[^\n]*$/);
-  t.end();
-});
-
-t.test('`restricted` waits for all members', (t) => {
-  t.match(findValuesAboveLevel({ restricted: { groups: ['web'] } }, 6), [/needs feature level 7/]);
   t.end();
 });

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { checkDocument, editEntry, findValuesAboveLevel } from '../src/index.ts';
+import { checkDocument, editEntry } from '../src/index.ts';
 import type { SettingsDocument } from '../src/index.ts';
 import { findDifferences } from '../src/settings/differences.ts';
 
@@ -64,9 +64,4 @@ t.test('a new entry goes before the pattern that covers it, and the order is a d
   const edit = { section: 'exchanges', name: 'user-a', action: 'set', values: { type: 'direct' } } as const;
   t.same(editEntry(listing('chat', 'user-*'), edit), listing('chat', 'user-a', 'user-*'));
   t.match(findDifferences(listing('a', 'b'), listing('b', 'a')), [{ details: 'new order: b, a' }]);
-});
-
-t.test('the settings can have exchanges from feature level 5 on', async (t) => {
-  t.match(findValuesAboveLevel(listing('chat'), 4), [/`exchanges` needs feature level 5/]);
-  t.same(findValuesAboveLevel(listing('chat'), 5), []);
 });

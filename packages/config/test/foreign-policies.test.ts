@@ -75,16 +75,12 @@ t.test('an entry that names the queue of a virtual topic makes it collect, if it
   ]);
 });
 
-t.test('the settings accept these keys from feature level 5 on', async (t) => {
-  const keys = ['glob', 'countUnacknowledged', 'deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'];
-  for (const entry of [...keys.map((key) => ({ [key]: true })), { whenFull: 'reject-publish' }]) {
-    t.match(findValuesAboveLevel({ destinations: [entry] }, 4), [/needs feature level 5/]);
-    t.same(findValuesAboveLevel({ destinations: [entry] }, 5), []);
-  }
-});
-
-t.test('so they do `watch`, and the hashes of Artemis', async (t) => {
-  const document = { permissions: [{ watch: [] }], users: [{ password: 'artemis_pbkdf2$' }] };
-  t.match(findValuesAboveLevel(document, 4), [/`watch` needs/, /Artemis needs/]);
-  t.same(findValuesAboveLevel(document, 5), []);
+t.test('the settings accept a key only from the feature level that has it', async (t) => {
+  const document = { destinations: [{ glob: true, deadLetterOnLoss: false }], populateJMSXUserID: true };
+  t.match(findValuesAboveLevel(document, 10), [
+    /^`deadLetterOnLoss` needs feature level 11, and level 10 is in use/,
+    /^`populateJMSXUserID` needs/,
+  ]);
+  t.same(findValuesAboveLevel(document, 11), []);
+  t.same(findValuesAboveLevel(document, 1), [], 'a node that has not caught up does not judge');
 });

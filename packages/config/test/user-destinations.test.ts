@@ -10,7 +10,6 @@ import { findCoveredEntries } from '../src/find-warnings.ts';
 import { checkDocument } from '../src/load-config.ts';
 import { entriesOf } from '../src/settings/differences.ts';
 import { editEntry } from '../src/settings/edit-document.ts';
-import { findValuesAboveLevel } from '../src/settings/needed-level.ts';
 
 function rule(match: string, more: Partial<PermissionRule> = {}): PermissionRule {
   return { match, read: [], write: [], create: null, admin: [], ...more };
@@ -148,14 +147,6 @@ t.test('an entry with {user} covers only entries with {user}', async (t) => {
     covered.map(({ index }) => matches[index]),
     ['{user}.y', '*.{user}.z'],
   );
-});
-
-t.test("the broker's settings can have {user} from feature level 5 on", async (t) => {
-  const document = { permissions: [{ match: '/topic/{user}' }] };
-  t.match(findValuesAboveLevel(document, 4), ['{user} in a permission needs feature level 5, and level 4 is in use']);
-  t.same(findValuesAboveLevel(document, 5), []);
-  t.match(findValuesAboveLevel({ destinations: [{ countLostConnections: false }] }, 4), [/needs feature level 5/]);
-  t.same(findValuesAboveLevel({ permissions: [{ match: '>' }] }, 4), []);
 });
 
 t.test('a new entry goes before an entry with {user} that would hide it from the owner', async (t) => {

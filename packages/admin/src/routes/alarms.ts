@@ -44,7 +44,7 @@ const explanation: z.ZodType<Explanation> = z
     by: nodeIdSchema('Node that answered'),
     confirmed: z.boolean().describe('Whether the answer is from the master; other nodes know less'),
     summary: z.string().describe('Summary in one line'),
-    account: accountSchema.exactOptional().describe('Present for a queue, from feature level 5 on'),
+    account: accountSchema.exactOptional().describe('Present for a queue'),
     trace: z
       .object({
         destination: z.string().describe('Current destination'),

@@ -96,10 +96,7 @@ const comparisonSchema = {
   answers: {
     200: z.object({
       done: z.literal(true),
-      basis: z
-        .looseObject({})
-        .nullable()
-        .describe('Without `query`: the past of the broker; null below feature level 6'),
+      basis: z.looseObject({}).nullable().describe('Without `query`: the past of the broker'),
       answers: z.looseObject({}).nullable().describe('A list for each list of `query`'),
     }),
   },

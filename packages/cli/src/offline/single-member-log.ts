@@ -7,7 +7,6 @@ import {
   defaultBrokerOptions,
   describeStoredQueue,
   discardCommand,
-  featureLevels,
   fromRepair,
   ImportWriter,
   MessageImport,
@@ -27,8 +26,8 @@ import { ReplicatedLog } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
 import type { DataOwner } from '@lockstep/server';
 
-/** The feature level that can store everything in an export. */
-const neededLevel = featureLevels.keys;
+/** No broker serves below this feature level. */
+const floorLevel = 10;
 
 const discardBatchMax = 10_000;
 /** Maximum size of commands that are proposed but not yet applied. */
@@ -91,7 +90,7 @@ export class SingleMemberLog {
 
   /**
    * Resolves when the log accepts proposals. `isRepairing`: see `ReplicatedLogOptions`. A command cannot know whether
-   * the node holds the feature level, so it raises only a level below `neededLevel`.
+   * the node holds the feature level, so it raises only a level below `floorLevel`.
    */
   static async open(
     disk: Disk,
@@ -100,9 +99,11 @@ export class SingleMemberLog {
     isRepairing = false,
   ): Promise<SingleMemberLog> {
     const held = await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: true });
-    if (held.#log!.level >= neededLevel) return held;
+    if (held.#log!.level >= floorLevel) return held;
     await held.close();
-    return SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: false });
+    const raised = await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: false });
+    await raised.#waitForFloor();
+    return raised;
   }
 
   static async #open(
@@ -153,7 +154,6 @@ export class SingleMemberLog {
    * hosts and the policies. If the service reports an interruption, `flush` throws the cause.
    */
   async openImports(settings: SettingsDocument): Promise<ImportService> {
-    await this.#waitForLevel(neededLevel);
     // From here on, the state notes the times of the messages in streams.
     if (!this.#replica.state.messages.streams.isEnabled) await this.#propose(beginStreamsCommand());
     await this.flush();
@@ -226,22 +226,20 @@ export class SingleMemberLog {
    * master does that.
    */
   async beginOrigin(random: Random): Promise<void> {
-    await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(beginRecordsCommand(Buffer.from(random.bytes(8)).toString('hex')));
     await this.flush();
   }
 
   /** Makes every reader of a stream get `gap:true` when it resumes at an earlier offset. */
   async doubtOffsets(): Promise<void> {
-    await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(offsetJumpCommand(fromRepair, 0));
     await this.#propose(streamLossCommand());
     await this.flush();
   }
 
   /** Polls, because the log raises its feature level without an event. */
-  async #waitForLevel(level: number): Promise<void> {
-    while (this.#log!.level < level && this.#failure === null)
+  async #waitForFloor(): Promise<void> {
+    while (this.#log!.level < floorLevel && this.#failure === null)
       await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));
   }
 
@@ -250,7 +248,6 @@ export class SingleMemberLog {
     const latest = this.#replica.settings.at(-1);
     const differences = findDifferences(this.settings, document);
     if (latest !== undefined && differences.length === 0) return latest;
-    await this.#waitForLevel(featureLevels.settings);
     const added = {
       revision: (latest?.revision ?? 0) + 1,
       atMs: Math.floor(this.#clock.wallMs()),
@@ -265,7 +262,6 @@ export class SingleMemberLog {
 
   /** Removes these messages from their queues. Resolves when the removal is committed and applied. */
   async discard(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
-    const reason = this.#log!.level >= featureLevels.accounts ? 'lost' : null;
     const byQueue = new Map<string, number[]>();
     for (const { position, destination } of messages) {
       const positions = byQueue.get(destination);
@@ -274,7 +270,7 @@ export class SingleMemberLog {
     }
     for (const [queue, positions] of byQueue) {
       for (let from = 0; from < positions.length; from += discardBatchMax) {
-        await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), reason));
+        await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), 'lost'));
       }
     }
     await this.flush();
@@ -282,7 +278,6 @@ export class SingleMemberLog {
 
   /** Counts the messages of lost entries in the accounts of their queues. Resolves when that is applied. */
   async countLost(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
-    if (this.#log!.level < featureLevels.accounts) return;
     for (const { position, destination } of messages) await this.#propose(countLostCommand(position, destination));
     await this.flush();
   }

@@ -1,7 +1,6 @@
 import type { ComparisonQuery, PendingSchedule } from '@lockstep/core';
 import { comparedAtOnceMax } from '@lockstep/node';
 import type { BrokerAnswers, BrokerBasis, ComparisonOutcome } from '@lockstep/node';
-import { CommandError } from '@lockstep/platform/program';
 
 import type { CommandPorts } from '../offline/command-ports.ts';
 import { joinAncestors } from './compare-logs.ts';
@@ -26,16 +25,10 @@ export class BrokerView {
     this.lineage = { clusterId: basis.clusterId, ancestors: joinAncestors(basis.successions, noticed) };
   }
 
-  /** Returns null if the broker's version or feature level is too old for a comparison. @throws CommandError */
-  static async open(ports: CommandPorts): Promise<BrokerView | null> {
-    try {
-      const { basis } = (await ports.post(path, {}, answerMs)) as Answer;
-      return basis && new BrokerView(ports, basis);
-    } catch (error) {
-      // A node of an earlier version lacks this route of the admin API.
-      if (error instanceof CommandError && error.cause === 404) return null;
-      throw error;
-    }
+  /** @throws CommandError */
+  static async open(ports: CommandPorts): Promise<BrokerView> {
+    const { basis } = (await ports.post(path, {}, answerMs)) as Answer;
+    return new BrokerView(ports, basis!);
   }
 
   /** Returns an answer for each question. `shared`: see `ComparisonQuery`. @throws CommandError */

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import { ApplyError, featureLevels, toRanges } from '@lockstep/core';
+import { ApplyError, toRanges } from '@lockstep/core';
 import type { LogExtent, ReconciliationOrder } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
 import { exportMessage, ExportRewriter } from '@lockstep/node';
@@ -41,17 +41,9 @@ export async function reconcile(sources: readonly string[], flags: ReconcileFlag
   if (flags.host !== undefined)
     throw new CommandError(exitCodes.usage, '--host: a reconciliation is for all virtual hosts: omit the option');
   const fromEntry = flags.fromEntry === undefined ? null : readEntry(flags.fromEntry);
-  const report = await reconcileWith(await requireBroker(ports), sources, { ...flags, fromEntry }, ports);
+  const report = await reconcileWith(await BrokerView.open(ports), sources, { ...flags, fromEntry }, ports);
   if (typeof report === 'string') throw new CommandError(exitCodes.failed, `nothing was imported: ${report}`);
   ports.print(flags.json === true ? jsonText(report) : describeReport(report));
-}
-
-/** @throws CommandError */
-export async function requireBroker(ports: CommandPorts): Promise<BrokerView> {
-  const broker = await BrokerView.open(ports);
-  if (broker !== null) return broker;
-  const text = `the broker needs feature level ${featureLevels.reconciliations} for this: upgrade and start all members first`;
-  throw new CommandError(exitCodes.failed, text);
 }
 
 export interface Source extends SavedLog {

@@ -11,13 +11,13 @@ import type { CommandPorts } from '../offline/command-ports.ts';
 import { readOnlyQueue } from '../offline/export-lines.ts';
 import { readEntry } from '../offline/export.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
-import type { BrokerView } from '../reconcile/broker-view.ts';
 import { sharedEnd } from '../reconcile/compare-logs.ts';
 import type { LogDifference, MissingMessage } from '../reconcile/find-missing.ts';
 import { ImportPlan } from '../reconcile/import-plan.ts';
 import { lineageOfLog, refuseCopy } from '../reconcile/kinship.ts';
 import { OldLog } from '../reconcile/old-log.ts';
-import { describeStranger, importPlan, reconcileWith, requireBroker, withSources } from '../reconcile/reconcile.ts';
+import { BrokerView } from '../reconcile/broker-view.ts';
+import { describeStranger, importPlan, reconcileWith, withSources } from '../reconcile/reconcile.ts';
 import type { ReconcileFlags } from '../reconcile/reconcile.ts';
 import { describeReport, makeReport } from '../reconcile/report.ts';
 import type { ReconcileReport } from '../reconcile/report.ts';
@@ -41,7 +41,7 @@ export async function restoreIntoBroker(
     );
   const fromEntry = flags.fromEntry === undefined ? null : readEntry(flags.fromEntry);
   const sources = await withSetAside(named, ports);
-  const broker = await requireBroker(ports);
+  const broker = await BrokerView.open(ports);
   const report = await (queue === null
     ? reconcileWith(broker, sources, { ...flags, fromEntry, acceptsContained: true }, ports)
     : restoreQueue(broker, queue, sources, flags, ports));

@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
@@ -71,12 +70,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
         if (destination !== '') return hostOf(destination);
       return null;
     },
-    dial: async (link) => {
-      if (link.localHost === undefined || node.log.level >= featureLevels.virtualHosts) return connector.connect(link);
-      throw new Error(
-        `\`localHost\` needs feature level ${featureLevels.virtualHosts}: upgrade and start all members first`,
-      );
-    },
+    dial: (link) => connector.connect(link),
     bridges: connector,
     advise: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),

@@ -1,5 +1,4 @@
 import type { SettingsDocument } from '@lockstep/config';
-import { featureLevels } from '@lockstep/core';
 import type { RunningNode, SettingsFollower } from '@lockstep/node';
 
 /** The keys of the broker's settings that decide what a user may do. A witness keeps the users of its file. */
@@ -20,7 +19,7 @@ export function followPermissions(
     const node = current();
     if (node === null) return false;
     const history = await node.services.settings.history();
-    if (!history.confirmed) return node.logStatus().level < featureLevels.settings;
+    if (!history.confirmed) return false;
     const [latest = inForce] = history.value;
     if (latest.revision === inForce.revision && latest.atMs === inForce.atMs) return true;
     const { value, confirmed } = await node.services.settings.read(null);
