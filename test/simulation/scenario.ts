@@ -47,7 +47,7 @@ export interface Scenario {
   readonly nodes: readonly string[];
   /** Machines that can become members later. */
   readonly spares: readonly string[];
-  /** Nodes that start with an older program, which knows only the first feature level. */
+  /** Nodes that start with an older program, which knows only the lowest feature level. */
   readonly old: readonly string[];
   /** Nodes that are witnesses whenever they are members. */
   readonly witnesses: readonly string[];
@@ -129,8 +129,7 @@ export function drawScenario(random: SimRandom, nodes: number | undefined): Scen
   return {
     nodes: founders,
     spares: machines.slice(count),
-    // Founders must know witnesses if there is one.
-    old: machines.filter(() => versions.chance(share) && witnesses.length === 0),
+    old: machines.filter(() => versions.chance(share)),
     witnesses,
     readsMs: random.fork('readers').pick([50, 400, null, null, null]),
     sizes: drawSizes(random.fork('sizes'), random.fork('scrubber').chance(0.25)),

@@ -1,4 +1,5 @@
 import { BrokerNode } from '@lockstep/node';
+import { supportedLevels } from '@lockstep/raft-log';
 import type { BrokerNodeOptions } from '@lockstep/node';
 import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Address, BrokerId, Disk, Logger, NodeId } from '@lockstep/kernel';
@@ -151,7 +152,7 @@ export class SimCluster {
       (name) => new SimNode(name, world.host(name), scenario.witnesses.includes(name)),
     );
     for (const node of this.nodes) {
-      if (scenario.old.includes(node.name)) node.levelMax = 1;
+      if (scenario.old.includes(node.name)) node.levelMax = supportedLevels.min;
       if (scenario.nodes.includes(node.name)) node.logStart = scenario.logStart ?? 0;
     }
   }

@@ -81,10 +81,6 @@ export class Workload {
         const times = cluster.nodes.flatMap(({ node, witness }) => (witness ? [] : (node?.broker.time.now() ?? [])));
         return Math.max(0, (cluster.leader?.node?.broker.time.now() ?? 0) - Math.min(...times));
       },
-      featureLevel: () => {
-        const levels = cluster.nodes.flatMap(({ node }) => node?.log.level ?? []);
-        return levels.length === 0 ? 0 : Math.min(...levels);
-      },
     };
     const make = (name: FeatureName): Feature =>
       features[name]({ clients, addresses, random: random.fork(name), paceMs: load.paceMs, ...masters });

@@ -132,9 +132,8 @@ t.test('a message in transfer is present until the other broker has it', async (
   t.same(countsOf(bench), { entered: 3, forwarded: 2 });
 });
 
-t.test('counting begins with the messages that are present when all members can count', async (t) => {
-  let level = 4;
-  const bench = new Bench({ featureLevel: () => level });
+t.test('counting begins with the messages that are present at an upgrade', async (t) => {
+  const bench = Bench.withOldLog();
   sendAll(bench, 5);
   const held = tags(bench.do(subscribe('c', 1, queue)));
   const auto = (tag: number): UnsentRequest => ({
@@ -144,8 +143,7 @@ t.test('counting begins with the messages that are present when all members can 
   });
   bench.do(auto(held[0]!));
   t.equal(countsOf(bench), null);
-  level = 5;
-  bench.do();
+  bench.upgrade();
   t.same(countsOf(bench), { entered: 4 });
   bench.do(auto(held[1]!));
   bench.changeMaster();

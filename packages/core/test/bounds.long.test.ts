@@ -127,12 +127,6 @@ t.test('a repeated message passes the limit of its host, but is not written to a
   t.same(repeat('r'), ['r host-full']);
 });
 
-t.test('below level 6, a node checks maxBytes itself, and the master uses a code that all nodes know', async (t) => {
-  const bench = new Bench({ ...limitedShop, featureLevel: () => 5 });
-  t.equal(replies(bench.do(...times(11, () => sendBytes('p', '/queue@shop/q', kibibyte)))).at(-1), 'p queue-full');
-  t.same(replies(bench.ask(sendBytes('q', '/queue@shop/q', 1))), ['q host-full'], 'without the master');
-});
-
 t.test('small hosts share one half, and owners together never take everything', async (t) => {
   const indexBytesMax = 128 * kibibyte;
   const bench = new Bench({ hostBytesMax: () => 1, limitedHostCount: () => 4, indexBytesMax });

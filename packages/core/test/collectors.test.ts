@@ -96,16 +96,6 @@ function expire(of: string, queue: string, unusedMs: number, onlyIfNew = false):
   return { type: 'expireQueue', session: session(of), queue, unusedMs, onlyIfNew };
 }
 
-t.test('below feature level 4, the log gets no declaration of either kind', async (t) => {
-  let level = 3;
-  const { bench } = collecting([collector('/queue/q', '/topic/a')], { featureLevel: () => level });
-  t.same(replies(bench.do(send('p', '/topic/a', '1'), expire('c', '/queue/e', 1000))), ['p']);
-  t.notOk(bench.log.commands.some(({ bytes }) => /\/collector\/|\/expiry\//.test(Buffer.from(bytes).toString())));
-  level = 4;
-  bench.do(send('p', '/topic/a', '2'));
-  t.same(depths(bench), ['/queue/q 1']);
-});
-
 t.test('an unused queue goes after its time, and its messages expire', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('c', 1, '/queue/e'), expire('c', '/queue/e', 3000));
@@ -208,14 +198,4 @@ t.test("a queue's time to live applies to the messages that it collects, and to 
   );
   bench.pass(15_000);
   t.same(depths(bench), ['/queue/delay 0', '/queue/due 3', '/queue/other 3']);
-});
-
-t.test('below feature level 5, collected messages get no time to live', async (t) => {
-  let level = 4;
-  const { bench } = collecting(withDelay, { ...delaying(() => 1000), featureLevel: () => level });
-  bench.do(send('p', '/topic/a', 'old'));
-  level = 5;
-  bench.do(send('p', '/topic/a', 'new'));
-  bench.pass(3000);
-  t.same(deliveries(bench.do(subscribe('c', 1, '/queue/delay'))), ['c/1 old']);
 });

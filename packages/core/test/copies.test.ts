@@ -95,11 +95,3 @@ t.test('a message that expires in two subscriptions becomes two dead letters', a
   bench.pass(3000);
   t.equal(deadLetters(bench).length, 2);
 });
-
-t.test('below feature level 3, the log and snapshots contain nothing about copies', async (t) => {
-  const bench = rejected({ featureLevel: () => 2 });
-  bench.rest();
-  t.equal(deadLetters(bench).length, 1);
-  t.ok(bench.log.commands.every(({ bytes }) => bytes[1]! < 45));
-  t.notOk(bench.broker.replica.state.copies.isEnabled);
-});

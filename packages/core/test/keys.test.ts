@@ -89,15 +89,13 @@ t.test('a repeated SEND gets the answer of its original, and hits no newer messa
   t.same(deliveries(bench.do(subscribe('c', 1, q))), ['c/1 new']);
 });
 
-t.test('a removal that finds nothing leaves its id from feature level 9 on, for no other SEND', async (t) => {
-  for (const level of [8, 9]) {
-    const bench = new Bench({ featureLevel: () => level });
-    const removal = keyed('remove', '', { duplicateId: 'same' });
-    t.same(outcomes(bench.do(removal, keyed('keep', 'a', { duplicateId: 'same' }))), ['absent', 'stored']);
-    const other = keyed('remove', '', { duplicateId: 'other' }, 'l');
-    bench.do(other, keyed('keep', 'b', {}, 'l'));
-    t.same(outcomes(bench.do(other)), [level === 9 ? 'absent' : 'removed']);
-  }
+t.test('a removal that finds nothing leaves its id, for no other SEND', async (t) => {
+  const bench = new Bench();
+  const removal = keyed('remove', '', { duplicateId: 'same' });
+  t.same(outcomes(bench.do(removal, keyed('keep', 'a', { duplicateId: 'same' }))), ['absent', 'stored']);
+  const other = keyed('remove', '', { duplicateId: 'other' }, 'l');
+  bench.do(other, keyed('keep', 'b', {}, 'l'));
+  t.same(outcomes(bench.do(other)), ['absent']);
 });
 
 t.test('a schedule with a key leaves one run after 40 periods', async (t) => {

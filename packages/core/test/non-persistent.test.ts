@@ -1,17 +1,7 @@
 import t from 'tap';
-import { Broker, noAttributes } from '../src/index.ts';
-import type { BrokerEffect, MasterMessage, MessageAttributes, NodeMessage, Request } from '../src/index.ts';
-import {
-  Bench,
-  deliveries,
-  everywhere,
-  newMessage,
-  replies,
-  send,
-  settle,
-  subscribe,
-  tags,
-} from './support/test-bench.ts';
+import { Broker } from '../src/index.ts';
+import type { BrokerEffect, MessageAttributes } from '../src/index.ts';
+import { Bench, deliveries, everywhere, replies, send, settle, subscribe, tags } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const queue = '/queue/q';
@@ -41,19 +31,16 @@ t.test('the ACK of a non-persistent message is answered when the log has it', as
   t.same(depths(bench), {});
 });
 
-const level4 = { featureLevel: () => 4 };
-
 t.test('a non-persistent SEND is answered once, before the log has applied it', async (t) => {
-  const bench = new Bench(level4);
+  const bench = new Bench();
   t.same(replies(bench.ask(sendTransient('a'), sendTransient('b'))), ['p', 'p']);
   t.same(replies(bench.rest()), []);
   t.same(depths(bench), { [queue]: 2 });
   t.same(replies(bench.ask(sendTransient('c', { duplicateId: 'c' }))), [], 'unless it has a duplicate id');
-  t.same(replies(new Bench({ featureLevel: () => 3 }).ask(sendTransient('d'))), [], 'or the master may be older');
 });
 
 t.test('the messages of a producer that is ahead of the log wait for each other', async (t) => {
-  const bench = new Bench(level4);
+  const bench = new Bench();
   const waitMsOf = (request: UnsentRequest): number => {
     bench.ask(request);
     return bench.log.lastWaitMs;
@@ -70,7 +57,7 @@ t.test('the messages of a producer that is ahead of the log wait for each other'
 });
 
 t.test('the reply to a non-persistent SEND does not overtake that to a persistent one', async (t) => {
-  const bench = new Bench(level4);
+  const bench = new Bench();
   const early = bench.ask(sendTransient('a'), send('p', queue, 'b'), sendTransient('c'), sendTransient('d'));
   const tokens = (effects: readonly BrokerEffect[]): number[] =>
     effects.flatMap((effect) => (effect.type === 'reply' ? [effect.token - bench.token + 4] : []));
@@ -78,7 +65,7 @@ t.test('the reply to a non-persistent SEND does not overtake that to a persisten
 });
 
 t.test('a browser finds a non-persistent message whose producer has its reply', async (t) => {
-  const bench = new Bench(level4);
+  const bench = new Bench();
   bench.ask(sendTransient('a'));
   const options = { browser: true, noLocal: false, retroactive: false, durableName: null };
   const early = bench.ask({ ...subscribe('c', 1, queue), options } as UnsentRequest);
@@ -86,7 +73,7 @@ t.test('a browser finds a non-persistent message whose producer has its reply', 
 });
 
 t.test('the index limits small non-persistent messages', async (t) => {
-  const bench = new Bench({ ...level4, indexBytesMax: 4096 });
+  const bench = new Bench({ indexBytesMax: 4096 });
   const answers = Array.from({ length: 200 }, () => replies(bench.do(sendTransient(''))).join());
   t.equal(answers.indexOf('p store-full'), depths(bench)[queue]);
 });
@@ -131,46 +118,4 @@ t.test('a snapshot keeps which messages are non-persistent', async (t) => {
     [true, 0],
     [false, 0],
   ]);
-});
-
-const fromEarlierVersion = {
-  number: 1,
-  stored: 0,
-  destination: queue,
-  timestampMs: 1000,
-  message: { ...newMessage('old'), attributes: { ...noAttributes, persistence: 'no' } },
-} as const;
-
-t.test('a master stores the queue messages that a node of an earlier version publishes', async (t) => {
-  const bench = new Bench({ featureLevel: () => 2 });
-  const { edge } = bench.broker;
-  const master = bench.broker.master!;
-  const exchange = (...messages: NodeMessage[]): readonly MasterMessage[] => {
-    for (const message of messages) master.handleNodeMessage(bench.options.node, message);
-    master.flush(true);
-    return master.takeMessages().get(bench.options.node) ?? [];
-  };
-  edge.attach([]);
-  const answers = exchange(...edge.takeMessages());
-  t.match(answers.at(-1), { type: 'memory', isFull: true }, 'it asks the node to use the log');
-  for (const message of answers) edge.handleMasterMessage(message, []);
-  const publish = { type: 'publish', from: 1, sender: '', ...fromEarlierVersion } as const;
-  t.same(exchange(publish, publish, { type: 'skip', number: 2 }), [{ type: 'published', number: 2, refusal: null }]);
-  t.same(deliveries(bench.do(subscribe('c', 1, queue))), ['c/1 old']);
-});
-
-t.test('a node delivers and settles the messages in the memory of a master of an earlier version', async (t) => {
-  const bench = new Bench();
-  const { edge } = bench.broker;
-  const stored = tags(bench.do(subscribe('c', 1, queue), send('p', queue, 'stored')));
-  const effects: BrokerEffect[] = [];
-  for (const position of [-0.5, 3.25]) {
-    const delivery = { type: 'deliverFromMemory', consumer: 1, position, counts: 2, epoch: 7 } as const;
-    edge.handleMasterMessage({ ...delivery, ...fromEarlierVersion }, effects);
-  }
-  t.match(effects, [{ type: 'deliver', tag: -0.5, message: { volatileId: 'v7-1' } }, { tag: 3.25 }]);
-  edge.handle({ token: 99, ...settle('c', 1, 'ack', [-0.5]) } as Request, []);
-  t.match(edge.takeMessages(), [{ type: 'settleInMemory', consumer: 1, outcome: 'ack', positions: [-0.5] }]);
-  edge.attach([]);
-  t.match(edge.takeMessages(), [{ type: 'attach', consumers: [{ held: stored, heldInMemory: [3.25] }] }]);
 });

@@ -7,7 +7,7 @@ import { Bench, send } from './support/test-bench.ts';
 
 const minute = 60_000;
 /** An eighth of this index has less room than 100 ids need. */
-const small = { duplicateIdsMax: 100, duplicateAgeMs: 10 * minute, indexBytesMax: 40_000, featureLevel: () => 9 };
+const small = { duplicateIdsMax: 100, duplicateAgeMs: 10 * minute, indexBytesMax: 40_000 };
 const queueOf = (host: string): string => `/queue@${host}/q`;
 
 function sendIds(bench: Bench, host: string, from: number, to: number): void {
@@ -45,16 +45,12 @@ t.test('the hosts with the most outdated ids lose their oldest, and only after t
   t.equal(depthOf(bench, queueOf('b')), 100, 'the others are still detected');
 });
 
-t.test('a single host, a large node and a cluster with an older member keep all ids', async (t) => {
-  const benches = [
-    startWith({ a: 100 }),
-    startWith({ a: 100, b: 100 }, { indexBytesMax: 1_000_000 }),
-    startWith({ a: 100, b: 100 }, { featureLevel: () => 8 }),
-  ];
+t.test('a single host and a large node keep all ids', async (t) => {
+  const benches = [startWith({ a: 100 }), startWith({ a: 100, b: 100 }, { indexBytesMax: 1_000_000 })];
   for (const bench of benches) bench.pass(20 * minute);
   t.same(
     benches.map(({ broker }) => broker.replica.state.duplicateIds.length),
-    [100, 200, 200],
+    [100, 200],
   );
 });
 

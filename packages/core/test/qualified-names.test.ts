@@ -30,22 +30,15 @@ t.test('a queue A::Q receives the topic A only if a subscriber binds it', async 
   t.same(deliveries(bench.do(send('p', '/topic/A', '1'))), ['c/1 1']);
 });
 
-t.test(
-  'the topic A::Q is needed without a bound queue, below feature level 5, and for its durable subscriptions',
-  async (t) => {
-    let level = 5;
-    const bench = new Bench({ featureLevel: () => level });
-    t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
-    bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }));
-    level = 4;
-    t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
-    level = 5;
-    bench.do(subscribeWith('all', '/topic/>', { durableName: 'all' }));
-    t.notOk(bench.broker.edge.needsLiteralName('/topic/A::Q'));
-    bench.do(subscribeWith('one', '/topic/A::Q', { durableName: 'one' }));
-    t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
-  },
-);
+t.test('the topic A::Q is needed without a bound queue, and for its durable subscriptions', async (t) => {
+  const bench = new Bench();
+  t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+  bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }));
+  bench.do(subscribeWith('all', '/topic/>', { durableName: 'all' }));
+  t.notOk(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+  bench.do(subscribeWith('one', '/topic/A::Q', { durableName: 'one' }));
+  t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+});
 
 function subscribeBare(of: string): UnsentRequest {
   return {

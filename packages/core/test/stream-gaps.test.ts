@@ -126,7 +126,7 @@ t.test('the first reader binds the stream of a virtual topic, also if a message 
 
 t.test('a stream that stops collecting a topic has a gap before and behind the messages that it misses', async (t) => {
   let collectors: readonly Collector[] = [];
-  const bench = new Bench({ collectors: () => collectors, featureLevel: () => 6 });
+  const bench = new Bench({ collectors: () => collectors });
   const collect = (...names: readonly string[]): void => {
     collectors = names.map((topic) => ({ queue: '/queue/s', topic, selector: '' }));
     bench.broker.master!.handlePolicyChange();

@@ -18,10 +18,9 @@ function retains(list: readonly RetentionRule[], topic: string): boolean {
   return list.find(({ topics }) => DestinationPattern.parse(topics)!.covers(topic))?.retains === true;
 }
 
-function withRules(first: string, level = 6): [Bench, (next: string) => void] {
+function withRules(first: string): [Bench, (next: string) => void] {
   let list = rules(first);
   const bench = new Bench({
-    featureLevel: () => level,
     policyOf: (name) => ({ ...defaultPolicy, retain: retains(list, name) ? 9 : 0 }),
     retainedTopics: () => list.flatMap((rule) => (rule.retains ? [rule.topics] : [])),
     retentionRules: () => list,

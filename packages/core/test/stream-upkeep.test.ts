@@ -58,17 +58,13 @@ t.test('an idle master looks only at the streams whose oldest message gets too o
   t.same(bench.broker.status.queues(), [], 'all are trimmed and deleted in the end');
 });
 
-t.test(
-  'a queue that was filled below the feature level of streams follows its policy when the level rises',
-  async (t) => {
-    let level = 4;
-    const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, stream: true, retain: 2 });
-    const bench = new Bench({ featureLevel: () => level, policyOf, hasStreamPolicies: () => true });
-    bench.do(...sendAll('/queue/s', '1 2 3'));
-    bench.pass(2000);
-    level = 6;
-    bench.do(...sendAll('/queue/s', '4 5'));
-    bench.pass(3000);
-    t.same([bench.broker.replica.isStream('/queue/s'), depthOf(bench, '/queue/s')], [true, 2]);
-  },
-);
+t.test('a queue that was filled by a version without streams follows its policy after the upgrade', async (t) => {
+  const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, stream: true, retain: 2 });
+  const bench = Bench.withOldLog({ policyOf, hasStreamPolicies: () => true });
+  bench.do(...sendAll('/queue/s', '1 2 3'));
+  bench.pass(2000);
+  bench.upgrade();
+  bench.do(...sendAll('/queue/s', '4 5'));
+  bench.pass(3000);
+  t.same([bench.broker.replica.isStream('/queue/s'), depthOf(bench, '/queue/s')], [true, 2]);
+});

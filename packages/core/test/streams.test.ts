@@ -297,33 +297,10 @@ t.test('a policy makes a queue a stream and a queue again, and its subscribers a
   t.equal(got(bench.do(subscribe('d', 1, '/queue/s'))), '1 2');
 });
 
-t.test('below feature level 5, no consumer takes the messages of a queue whose policy makes it a stream', async (t) => {
-  let level = 4;
-  const policy = { policyOf: () => ({ ...defaultPolicy, stream: true }), hasStreamPolicies: () => true };
-  const bench = new Bench({ ...policy, featureLevel: () => level });
-  bench.do(...sendAll('/queue/s', '1 2'));
-  const named = [...bench.do(subscribe('c', 1, '/queue/s')), ...bench.pass(2000)];
-  t.match(refusalOf(named), 'need feature level 5');
-  t.equal(got([...named, ...bench.do(subscribe('d', 1, '/queue/>')), ...bench.pass(2000)]), '');
-  t.notOk(
-    bench.log.commands.some(({ bytes }) => bytes[1]! >= 80),
-    'older members know every command',
-  );
-  level = 5;
-  t.equal(got(bench.do(read('/queue/s', 'first', 9, 'r'))), '1 2');
-});
-
-t.test('below feature level 5, topics retain and trim, and streams are refused', async (t) => {
-  let level = 4;
-  const bench = new Bench({ ...topics({ retain: 2 }), featureLevel: () => level });
+t.test('what a version without streams has retained can be read after the upgrade', async (t) => {
+  const bench = Bench.withOldLog(topics({ retain: 2 }));
   bench.do(...sendAll('/topic/t', '1 2 3'));
-  t.match(refusalOf(bench.do(read('/topic/t', 'first'))), 'need feature level 5');
-  t.match(refusalOf([...bench.do(write('x', unlimited, 'w')), ...bench.pass(600)]), 'need feature level 5');
-  t.notOk(
-    bench.log.commands.some(({ bytes }) => bytes[1]! >= 80),
-    'older members know every command',
-  );
-  level = 5;
+  bench.upgrade();
   t.equal(got(bench.do(read('/topic/t', { offset: 1 }))), '!2 3');
 });
 

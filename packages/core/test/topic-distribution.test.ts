@@ -196,15 +196,6 @@ for (const way of ['forwarded', 'relayed'] as const) {
   });
 }
 
-t.test('no duplicate replaces its original while nodes of older versions would deliver both', async (t) => {
-  const cluster = commitAtLateNode({ featureLevel: () => 2 });
-  t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
-  t.equal(cluster.received('c'), '');
-  cluster.nodes.b.appliesLog = true;
-  cluster.run();
-  t.equal(cluster.received('c'), '1');
-});
-
 t.test('the duplicate of a message does not replace an older transaction with the same id', async (t) => {
   const cluster = commitAtLateNode({ duplicateAgeMs: 1000 });
   cluster.catchUpBySnapshot('b');
@@ -334,22 +325,6 @@ t.test('other brokers send for an absent node until its lease expires, which end
   t.equal(b.broker.master!.links!.localDemand.demandFor(topic), null);
 });
 
-t.test('below feature level 3, messages are neither confirmed nor relayed through the log', async (t) => {
-  let level = 2;
-  const cluster = new Cluster({ featureLevel: () => level });
-  cluster.silence('c');
-  cluster.nodes.a.broker.master!.handleNodeDetached('c');
-  const entries = cluster.log.commands.length;
-  t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
-  cluster.send('b', '2', { duplicateId: 'x' });
-  const types = cluster.log.commands.slice(entries).map(({ bytes }) => bytes[1]);
-  t.same(types, [22]);
-  cluster.attach('c', 'a');
-  level = 3;
-  cluster.send('b', '3');
-  for (const name of names) t.equal(cluster.received(name), '1 2 3');
-});
-
 /**
  * The master refuses a message of node b, which hears nothing from the master. Then the master has room for a message
  * of another session at node b.
@@ -399,23 +374,20 @@ t.test('a node that attaches again hears the refusal, and its later messages go 
   for (const name of names) t.equal(cluster.received(name), '2');
 });
 
-for (const level of [2, 3]) {
-  t.test(`a full broker answers each of many messages at once at feature level ${level}`, async (t) => {
-    const cluster = new Cluster({ sendsRefused: () => 'the disk is full', featureLevel: () => level });
-    const message = newMessage('1', { duplicateId: 'x' });
-    const sessions = [...Array.from({ length: 1100 }, () => 'first'), 'second'];
-    const tokens = sessions.map((session) => cluster.ask('b', session, { type: 'send', destination: topic, message }));
-    t.equal(cluster.answerTo(cluster.send('b', '2')), 'RECEIPT');
-    for (const token of [tokens[0]!, tokens.at(-1)!]) t.equal(cluster.answerTo(token), 'store-full');
-    t.equal(cluster.sentTypes.has('confirmRefusals'), level === 3);
-  });
-}
+t.test('a full broker answers each of many messages at once', async (t) => {
+  const cluster = new Cluster({ sendsRefused: () => 'the disk is full' });
+  const message = newMessage('1', { duplicateId: 'x' });
+  const sessions = [...Array.from({ length: 1100 }, () => 'first'), 'second'];
+  const tokens = sessions.map((session) => cluster.ask('b', session, { type: 'send', destination: topic, message }));
+  t.equal(cluster.answerTo(cluster.send('b', '2')), 'RECEIPT');
+  for (const token of [tokens[0]!, tokens.at(-1)!]) t.equal(cluster.answerTo(token), 'store-full');
+  t.ok(cluster.sentTypes.has('confirmRefusals'));
+});
 
 /** A cluster with a durable subscription, whose disk is full for as many messages as `disk.refusals` says. */
-function withFullDisk(level = 4): { readonly cluster: Cluster; readonly disk: { refusals: number } } {
+function withFullDisk(): { readonly cluster: Cluster; readonly disk: { refusals: number } } {
   const disk = { refusals: 0 };
   const cluster = new Cluster({
-    featureLevel: () => level,
     sendsRefused: () => (disk.refusals-- > 0 ? 'the disk is full' : null),
   });
   cluster.subscribe('a', 'durable', { durableName: 'd' });

@@ -18,7 +18,6 @@ interface BenchOptions {
   readonly budgetBytes?: number;
   readonly windowBytes?: number;
   readonly isRestricted?: boolean;
-  readonly obstacle?: string;
   /** The one temporary destination that the user has. */
   readonly ownFullName?: string;
 }
@@ -57,7 +56,7 @@ export class TranslationBench {
 
   constructor(options: BenchOptions = {}) {
     const { clock } = this.#world.host('node').start();
-    const { isRestricted = false, windowBytes = 2 ** 24, obstacle = null } = options;
+    const { isRestricted = false, windowBytes = 2 ** 24 } = options;
     this.budget = new InputBudget(options.budgetBytes ?? 2 ** 28);
     this.#parser.version = '1.1';
     this.connection = new OpenWireConnection(this.#createTransport(), {
@@ -68,7 +67,6 @@ export class TranslationBench {
         ...{ isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
-      findObstacle: () => obstacle,
       hasPlainReplyAddresses: () => true,
       adviceFor: (protocol) => `advice for ${protocol}`,
     });

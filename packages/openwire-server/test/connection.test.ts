@@ -67,10 +67,6 @@ t.test('what is not built is refused with its name', async (t) => {
   const network = new TranslationBench();
   network.client(clientGreeting(), { kind: 'BrokerInfo', isNetworkConnection: true });
   t.match(textOf(network), /network connectors/);
-  const early = new TranslationBench({ obstacle: 'needs feature level 10' });
-  early.client(clientGreeting(), clientLogin());
-  early.session('CONNECTED');
-  t.match(textOf(early), /needs feature level 10/);
   const bench = await TranslationBench.loggedIn();
   bench.client({ kind: 'TransactionInfo', ...waits, transactionId: { kind: 'XaTransactionId' } });
   t.match(textOf(bench), /XA transactions/);

@@ -52,7 +52,6 @@ class OpenWireRun {
     const translated = new OpenWireConnection(this.#connection, {
       ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
       serving: () => served,
-      findObstacle: () => null,
       hasPlainReplyAddresses: () => true,
       adviceFor: () => '',
     });

@@ -39,8 +39,6 @@ export interface FeatureContext {
   readonly monthsPassed: () => number;
   /** Milliseconds by which the broker's time on a running node is behind the master's, at most. */
   readonly timeLagMs: () => number;
-  /** The lowest feature level that a running member uses; 0: none runs. */
-  readonly featureLevel: () => number;
 }
 
 export function startClient<S extends ClientScript>(

@@ -1,6 +1,3 @@
-import { featureLevels } from '@lockstep/core';
-
-import { AtLevel } from './at-level.ts';
 import { CompositeSends } from './composite-sends.ts';
 import { Expiry } from './expiry.ts';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -27,13 +24,12 @@ export const features: Readonly<Record<FeatureName, (context: FeatureContext) =>
   'composite SENDs': (context) => new CompositeSends(context),
   groups: (context) => new Groups(context),
   selectors: (context) => new Selectors(context),
-  'typed selectors': (context) =>
-    new AtLevel(context, featureLevels.typedSelectors, () => new Selectors(context, 'typed')),
+  'typed selectors': (context) => new Selectors(context, 'typed'),
   expiry: (context) => new Expiry(context),
   schedules: (context) => new ScheduledMessages(context),
   'ack-timeout': (context) => new AckTimeouts(context),
   'request and reply': (context) => new RequestReply(context),
-  'named replies': (context) => new AtLevel(context, featureLevels.namedTemporaries, () => new NamedReplies(context)),
+  'named replies': (context) => new NamedReplies(context),
   'non-persistent messages': (context) => new NonPersistentMessages(context),
   'retroactive subscribers': (context) => new RetroactiveSubscribers(context),
   pulls: (context) => new Pulls(context),

@@ -25,8 +25,6 @@ interface SentMessage {
   receiptAt: number;
   /** It was sent again with its `duplicate-id`. */
   isRepeated: boolean;
-  /** All members used feature level 3 when it was sent. */
-  readonly isGuaranteed: boolean;
   /** Its `message-id`; empty: it has not arrived. */
   messageId: string;
 }
@@ -73,9 +71,7 @@ class Publisher implements ClientScript {
     for (const { message } of this.#unanswered.values()) {
       message.isRepeated = true;
       const headers = [duplicateIdHeader(message.id)];
-      // Below feature level 4, a message that is sent again in a transaction is delivered again.
-      if (this.#context.featureLevel() >= 4 && /[13579]$/.test(message.id))
-        this.#commit(client, message, headers, false);
+      if (/[13579]$/.test(message.id)) this.#commit(client, message, headers, false);
       else this.#send(client, message, [...headers, ['receipt', message.id]]);
     }
     if (++this.#connections === 1) this.#publish(client, this.#random.pick([40, 250]));
@@ -112,7 +108,6 @@ class Publisher implements ClientScript {
       sentAt: this.#ledger.now(),
       receiptAt: Infinity,
       isRepeated: false,
-      isGuaranteed: this.#context.featureLevel() >= 3,
       messageId: '',
     };
     this.#ledger.messages.set(id, message);
@@ -194,7 +189,7 @@ class Subscriber implements ClientScript {
 
   #findLacking(isDue: (message: SentMessage) => boolean): string | null {
     for (const message of this.#ledger.messages.values()) {
-      const isOwed = message.isGuaranteed && message.sentAt > this.#subscribedAt && this.#wants(message);
+      const isOwed = message.sentAt > this.#subscribedAt && this.#wants(message);
       if (isOwed && !this.#arrived.has(message) && isDue(message)) return message.id;
     }
     return null;
@@ -213,8 +208,7 @@ class Subscriber implements ClientScript {
     this.#lastOf.set(message.connection, message.sentAt);
     message.messageId ||= messageId;
     // Below level 3, a new master forwards a stored message without its position.
-    if (message.isGuaranteed && message.messageId !== messageId)
-      this.#report(`${id} arrived as ${message.messageId} and as ${messageId}`);
+    if (message.messageId !== messageId) this.#report(`${id} arrived as ${message.messageId} and as ${messageId}`);
   }
 
   #report(error: string): void {

@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { History } from '../../history/history.ts';
@@ -25,14 +24,6 @@ export class Pulls implements Feature {
   constructor(context: FeatureContext) {
     this.#context = context;
     this.histories = [this.#pulled.history, this.#kept.history];
-    this.#startAtLevel();
-  }
-
-  #startAtLevel(): void {
-    const context = this.#context;
-    if (this.#isClosed) return;
-    if (context.featureLevel() < featureLevels.pulls)
-      return void context.clients.clock.setTimer(100, () => this.#startAtLevel());
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),
       ['JMSXGroupID', groupOf(id)],

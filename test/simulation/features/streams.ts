@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import type { Frame } from '@lockstep/stomp-server/codec';
 import type { SimRandom } from '@lockstep/testkit';
 
@@ -88,7 +87,7 @@ export class Streams implements Feature {
 
   constructor(context: FeatureContext) {
     this.#context = context;
-    this.#startAtLevel();
+    this.#start();
   }
 
   close(): void {
@@ -134,11 +133,9 @@ export class Streams implements Feature {
     };
   }
 
-  #startAtLevel(): void {
+  #start(): void {
     const context = this.#context;
     const { clock } = context.clients;
-    if (this.#isClosed) return;
-    if (context.featureLevel() < featureLevels.streams) return void clock.setTimer(100, () => this.#startAtLevel());
     for (const name of ['event1', 'event2', 'chat1', 'chat2']) {
       const random = context.random.fork(name);
       const pace = { window: random.pick([1, 4, 10]), paceMs: Math.max(40, context.paceMs), messages: 100 };

@@ -1,4 +1,4 @@
-import { featureLevels, fullAccess, HostAccess } from '@lockstep/core';
+import { fullAccess, HostAccess } from '@lockstep/core';
 import type { BrokerNodeOptions } from '@lockstep/node';
 import type { History } from '../../history/history.ts';
 import { CollectedTopic } from './collected-topic.ts';
@@ -8,7 +8,6 @@ import { RequestReply } from './request-reply.ts';
 import { ScheduledMessages } from './scheduled-messages.ts';
 
 const hosts = ['shop', '/lab.*'];
-const levelCheckMs = 100;
 
 /** Admits every client to the host that it names. */
 export const hostAccess: NonNullable<BrokerNodeOptions['access']> = {
@@ -40,22 +39,14 @@ const kinds: readonly ((context: FeatureContext) => Feature)[] = [
  * one host to the other is missing or repeated for one of the histories.
  */
 export class VirtualHosts implements Feature {
-  #features: readonly Feature[] = [];
-  #isClosed = false;
+  readonly #features: readonly Feature[];
 
   constructor(context: FeatureContext) {
     const start = context.random.pick([...kinds]);
-    const startAtLevel = (): void => {
-      if (this.#isClosed) return;
-      if (context.featureLevel() < featureLevels.virtualHosts)
-        return void context.clients.clock.setTimer(levelCheckMs, startAtLevel);
-      this.#features = hosts.map((host) => start({ ...context, host, random: context.random.fork(host) }));
-    };
-    startAtLevel();
+    this.#features = hosts.map((host) => start({ ...context, host, random: context.random.fork(host) }));
   }
 
   close(): void {
-    this.#isClosed = true;
     for (const feature of this.#features) feature.close();
   }
 

@@ -147,7 +147,6 @@ export class NetworkWorkload {
       timeJumps: () => 0,
       monthsPassed: () => 0,
       timeLagMs: () => 0,
-      featureLevel: () => 0,
     };
   }
 

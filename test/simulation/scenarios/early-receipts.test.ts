@@ -36,14 +36,3 @@ t.test('the next master stores confirmed messages beyond the limit of their queu
   await sim.pass(500);
   t.same(consumer.bodies, ['1', '2', 'a', 'b']);
 });
-
-t.test('below feature level 5 it refuses them, and the next ERROR names the queue and the cause', async (t) => {
-  const sim = await ScriptedCluster.start((options) => ({ ...withLimit(options), levelMax: 4 }));
-  const producer = await confirmAndFill(sim);
-  producer.send('SEND', { destination: '/queue/other' }, 'c');
-  await sim.until('the ERROR', () => producer.error !== undefined);
-  t.equal(
-    producer.error,
-    'SEND /queue/other: an earlier message of this connection was refused: /queue/q: the queue is full: 2 messages are allowed (maxMessages)',
-  );
-});

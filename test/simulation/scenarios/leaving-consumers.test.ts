@@ -182,13 +182,3 @@ t.test('a new master gives nothing to a consumer that left before or during the 
     }
   }
 });
-
-t.test('below feature level 6, the queue waits for the end of the consumer', async (t) => {
-  const sim = await ScriptedCluster.start((options) => ({ ...options, levelMax: 5 }));
-  const departure = await Departure.start(sim, sim.nodes[1], exclusive);
-  await departure.leave();
-  await departure.send(total);
-  await sim.pass(6000);
-  t.same(departure.followed.all, []);
-  t.same([...(await departure.readRest()), ...departure.followed.all], range(0, total));
-});

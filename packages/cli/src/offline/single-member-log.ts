@@ -175,7 +175,6 @@ export class SingleMemberLog {
     let start = 0;
     const target: ImportTarget = {
       state: replica.state,
-      level: () => log.level,
       now: () => clock.wallMs(),
       lastStart: () => start,
       propose,

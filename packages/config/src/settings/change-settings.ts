@@ -19,7 +19,7 @@ import { describeEntries } from './file-overrides.ts';
 import { findLinkWarnings } from './link-warnings.ts';
 import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
-import { checkHostChanges, findHostChanges, finishRemovals } from './host-changes.ts';
+import { checkHostChanges, findHostChanges, awaitRemovals } from './host-changes.ts';
 import type { HostChanges } from './host-changes.ts';
 import { describeReturningPasswords, findReturningPasswords } from './returning-passwords.ts';
 import { isWithoutLinks, keepLinks, withoutLinksNote } from './test-broker.ts';
@@ -89,7 +89,6 @@ export async function changeSettings(
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
     const { hostRemovals } = node.services;
-    const { areRecorded } = hostRemovals;
     const keepsMessages = request.force !== true;
     const outcome = await node.services.settings.add({
       revision,
@@ -97,14 +96,13 @@ export async function changeSettings(
       author: request.author ?? '',
       changes: [summarizeDifferences(plan.differences), ...(lacksLinks ? [withoutLinksNote] : [])].join('\n'),
       document,
-      ...(areRecorded && { addedHosts, removedHosts, keepsMessages }),
+      addedHosts,
+      removedHosts,
+      keepsMessages,
       ...(acceptedLoss !== undefined && { acceptedLoss }),
     });
     if (outcome.done) {
-      const warnings = [
-        ...plan.warnings,
-        ...(await finishRemovals(hostRemovals, removedHosts, areRecorded, keepsMessages)),
-      ];
+      const warnings = [...plan.warnings, ...(await awaitRemovals(hostRemovals, removedHosts))];
       return { done: true, revision, changed: true, ...plan, warnings, pending: outcome.pending };
     }
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);

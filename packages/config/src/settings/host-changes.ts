@@ -53,27 +53,11 @@ export async function checkHostChanges(
   return warnings;
 }
 
-/**
- * Completes the removal of virtual hosts, and returns warnings. Call it when the revision that removes them is in
- * force. If that revision lists the removed hosts (`areRecorded`), the master deletes their contents, and this function
- * only waits. Otherwise this function requests the deletion itself.
- */
-export async function finishRemovals(
-  removals: Removals,
-  hosts: readonly string[],
-  areRecorded: boolean,
-  keepsMessages: boolean,
-): Promise<string[]> {
-  const warnings = hosts.map(async (host) => {
-    if (areRecorded) return (await removals.waitFor(host, ownRemovalMs)) ? [] : [await describeRemoval(removals, host)];
-    if (await removals.deleteContents(host, { keepsMessages })) return [];
-    const late = keepsMessages ? await removals.countMessages(host) : 0;
-    if (late > 0)
-      return [
-        `virtual host ${host} has received ${formatQuantity(late, 'message')} during its removal, so the broker keeps its queues: add the host again, and consume them or remove it with --force`,
-      ];
-    return [`some queues of virtual host ${host} could not be deleted: add the host, and remove it again`];
-  });
+/** Waits until the master has deleted the contents of removed virtual hosts, and returns warnings. */
+export async function awaitRemovals(removals: Removals, hosts: readonly string[]): Promise<string[]> {
+  const warnings = hosts.map(async (host) =>
+    (await removals.waitFor(host, ownRemovalMs)) ? [] : [await describeRemoval(removals, host)],
+  );
   return (await Promise.all(warnings)).flat();
 }
 

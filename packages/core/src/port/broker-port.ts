@@ -3,7 +3,6 @@ import type { SessionId } from '@lockstep/kernel';
 import type { Access } from '../access/access.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { Effect } from '../model/effects.ts';
-import type { Feature } from '../model/features.ts';
 import type { Request } from '../model/requests.ts';
 import type { DestinationSendStatus } from '../model/status.ts';
 
@@ -134,8 +133,6 @@ export interface BrokerPort {
   scheduleDigestOf(destination: string, name: string): string | null;
   /** See `Replica.findTemporary`. */
   findTemporary(destination: string, login: string): { readonly queue: string; readonly owner: string } | undefined;
-  /** Whether all members have the feature. */
-  hasFeature(feature: Feature): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -289,10 +289,11 @@ t.test('a noted number that no message has used is free again for the later mess
 });
 
 t.test('what was received before the virtual hosts were separated is not accepted again', async (t) => {
-  const bench = new LinkedBench({ featureLevel: () => 5 });
+  const bench = new LinkedBench({}, true);
   const { links } = bench.broker.replica.state;
   bench.takeOver(1, { destination: '/topic@shop/t', origin: 'b/3', to: [['a', 1]] });
   t.notOk(links.separatesHosts);
+  bench.log.isOld = false;
   bench.log.propose([beginRecordsCommand('x')]);
   const series = seriesInHost(receivedSeries, 'shop');
   bench.enter(
@@ -310,9 +311,7 @@ t.test('what was received before the virtual hosts were separated is not accepte
 
 /** Version 0.4.0 counts for all hosts together, so each host gets every second number. */
 t.test('a host that gets only some numbers of an origin recognises the copies of a broken link', async (t) => {
-  const bench = new LinkedBench({ featureLevel: () => 5 });
-  bench.log.propose([beginRecordsCommand('x')]);
-  bench.rest();
+  const bench = new LinkedBench();
   const { links } = bench.broker.replica.state;
   const countNew = (route: string, from: number, count: number, topic = '/topic@shop/t'): number =>
     Array.from({ length: count }, (_, i) => links.noteSeen(topic, 'b/3', 2 * (from + i), route)).filter(Boolean).length;

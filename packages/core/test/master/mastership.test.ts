@@ -669,48 +669,6 @@ t.test('released messages are ready again, and not marked as redelivered', async
   t.same(deliveriesTo(bench.turn(), 'a'), [`1:${one}`]);
 });
 
-t.test('below feature level 3, a topic message goes once to each node with subscribers', async (t) => {
-  const bench = new MasterBench({ featureLevel: () => 2 });
-  const a = bench.node('a');
-  const b = bench.node('b');
-  const c = bench.node('c');
-  b.sendToMaster({ type: 'interest', topic: '/topic/t', consumers: 2 });
-  t.same(types(bench.turn().get('b')), ['interested']);
-  const message = { envelope: 1, headerBlock: Uint8Array.of(1), body: Uint8Array.of(2, 3), attributes: null };
-  const publish = (number: number): boolean =>
-    a.sendToMaster({
-      type: 'publish',
-      number,
-      stored: 0,
-      from: 1,
-      sender: '',
-      destination: '/topic/t',
-      timestampMs: 5,
-      message,
-    });
-  publish(1);
-  publish(1);
-  message.body[0] = 9;
-  const messages = bench.turn();
-  t.same(types(messages.get('b')), ['publish']);
-  t.match(messages.get('b'), [{ epoch: a.epoch, number: 1, message: { body: Uint8Array.of(2, 3) } }]);
-  t.match(messages.get('a'), [{ type: 'published', number: 1 }]);
-  t.notOk(messages.has('c'));
-  c.attach([], 0, ['/topic/t']);
-  b.sendToMaster({ type: 'interest', topic: '/topic/t', consumers: 0 });
-  publish(2);
-  const second = bench.turn();
-  t.same(types(second.get('c')), ['attached', 'memory', 'publish']);
-  t.same(types(second.get('b')), ['interested']);
-  bench.mastership.handleNodeDetached('c');
-  publish(3);
-  t.notOk(bench.turn().has('c'));
-  c.attach([], 0, ['/topic/t']);
-  const third = bench.turn().get('c');
-  t.same(types(third), ['attached', 'memory', 'publish'], 'its subscribers miss nothing while the connection is lost');
-  t.match(third?.[2], { number: 3 });
-});
-
 t.test('attached nodes get each change of the window, and others get it when they attach', async (t) => {
   const bench = new MasterBench();
   const a = bench.node('a');

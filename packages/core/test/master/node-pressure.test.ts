@@ -42,12 +42,6 @@ t.test('the master refuses the idle consumers of a slave that is short of memory
   t.equal(cluster.nodes.b.broker.edge.namedConsumers, 1);
 });
 
-t.test('a master of an earlier version is not told of pressure', async (t) => {
-  const { edge } = new Cluster({ featureLevel: () => 6 }).nodes.b.broker;
-  edge.setPressure({ freezesWindows: true, refusesConsumers: true });
-  t.same(edge.takeMessages(), []);
-});
-
 function pass(cluster: Cluster, ms: number): void {
   cluster.nowMs += ms;
   cluster.run();

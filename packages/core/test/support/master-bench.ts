@@ -220,7 +220,6 @@ export function attachedConsumer(
     attributes: null,
     binding: null,
     held,
-    heldInMemory: [],
   };
 }
 

@@ -23,8 +23,19 @@ import type {
   Request,
   SubscriptionOptions,
 } from '../../src/index.ts';
+import { commandType } from '../../src/model/commands/format.ts';
+import { beginRecordsCommand } from '../../src/model/commands/streams.ts';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import { LentRequest } from './lent-request.ts';
+
+function isSwitch(command: Uint8Array): boolean {
+  return (
+    command[1] === commandType.dispatchRanges ||
+    beginRecordsCommand('')
+      .subarray(0, 3)
+      .every((byte, at) => byte === command[at])
+  );
+}
 
 /** A log in memory, which keeps all proposed commands. */
 export class TestLog implements CommandLog {
@@ -32,6 +43,8 @@ export class TestLog implements CommandLog {
   readonly #first: number;
   next: number;
   refusing = false;
+  /** The log refuses the entries that switch the state to the modes of later versions. */
+  isOld = false;
   /** How long the last proposal could be delayed. */
   lastWaitMs = 0;
 
@@ -52,7 +65,7 @@ export class TestLog implements CommandLog {
   }
 
   propose(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
-    if (this.refusing) return null;
+    if (this.refusing || (this.isOld && commands.some(isSwitch))) return null;
     this.lastWaitMs = waitMs;
     const first = this.next;
     for (const bytes of commands) {
@@ -137,7 +150,18 @@ export class Bench {
   now = 1_000;
 
   /** `firstPosition`: the first position of the log. */
-  constructor(options: Partial<BrokerOptions> = {}, firstPosition: number = 1) {
+  /** Builds a state like that of an early version, until `upgrade`. */
+  static withOldLog(options: Partial<BrokerOptions> = {}): Bench {
+    return new Bench(options, 1, true);
+  }
+
+  upgrade(): void {
+    this.log.isOld = false;
+    this.changeMaster();
+    this.rest();
+  }
+
+  constructor(options: Partial<BrokerOptions> = {}, firstPosition: number = 1, isOld: boolean = false) {
     const now = (): number => this.now;
     const records: RecordPort = {
       payload: (position) => this.log.record(position) ?? null,
@@ -146,6 +170,7 @@ export class Bench {
     this.options = { ...defaultBrokerOptions, run: 'r1', wallMs: now, monotonicMs: now, records, ...options };
     this.broker = new Broker(this.options);
     this.log = new TestLog(firstPosition);
+    this.log.isOld = isOld;
     this.#lead();
     this.rest();
   }

@@ -344,12 +344,6 @@ t.test('messages are marked as redelivered although the master that took them ba
   t.same(deliveries(bench.pass(1000)), ['slow/1 a again #2', 'slow/1 b again']);
 });
 
-t.test('below feature level 7, all messages of a stalled consumer count a delivery', async (t) => {
-  const bench = new Bench({ featureLevel: () => 6 });
-  bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b'));
-  t.same(deliveries(bench.pass(1000)), ['slow/1 a again #2', 'slow/1 b again #2']);
-});
-
 t.test("the consumer's delay does not let a group overtake the message that it has failed on", async (t) => {
   const bench = new Bench();
   const inGroup = (body: string): UnsentRequest => send('p', q, body, { group: 'g' });

@@ -112,16 +112,12 @@ t.test('the time of a message waits while its connection works through older one
   }
 });
 
-t.test('a worker keeps its own time, and so does each subscription below feature level 8', async (t) => {
-  for (const [bench, isWorker] of [
-    [new Bench(), true],
-    [new Bench({ featureLevel: () => 7 }), false],
-  ] as const) {
-    const [a] = holdBacklog(bench, {}, { isWorker });
-    bench.pass(900);
-    bench.do(settle('c', 1, 'ack', [a!]));
-    t.same(deliveries(bench.pass(100)), ['c/2 x again #2']);
-  }
+t.test('a worker keeps its own time', async (t) => {
+  const bench = new Bench();
+  const [a] = holdBacklog(bench, {}, { isWorker: true });
+  bench.pass(900);
+  bench.do(settle('c', 1, 'ack', [a!]));
+  t.same(deliveries(bench.pass(100)), ['c/2 x again #2']);
 });
 
 t.test('a subscription that hangs, or settles newer messages, keeps no other one from its timeout', async (t) => {

@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
 import { sleep, wholeHostName } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
@@ -15,8 +14,6 @@ export interface HostRemovalPorts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly broker: Pick<Broker, 'replica' | 'status' | 'mastershipNumber'>;
-  /** The feature level in use. */
-  readonly level: () => number;
   /** Whether the settings in force at this node have the virtual host. */
   readonly hasHost: (host: string) => boolean;
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
@@ -54,14 +51,6 @@ export class HostRemovals {
     this.#ports = ports;
   }
 
-  /**
-   * Whether the feature level lets a revision record the hosts that it removes. If not, call `deleteContents` after
-   * adding the revision.
-   */
-  get areRecorded(): boolean {
-    return this.#ports.level() >= featureLevels.removingHosts;
-  }
-
   /** False: the host has no messages. This costs less than `countMessages`. */
   mayHaveMessages(host: string): boolean {
     const { replica } = this.#ports.broker;
@@ -87,15 +76,8 @@ export class HostRemovals {
     return true;
   }
 
-  /**
-   * Deletes all that the log holds of a removed host, and works on any node. Returns false if something remains. With
-   * `keepsMessages`, the deletion stops if the host has messages. That can happen even if the host was empty at its
-   * removal: unless `areRecorded` is true, the master accepts messages until the host's last connection is closed.
-   */
-  async deleteContents(
-    host: string,
-    { keepsMessages = false, isWanted = () => true }: { keepsMessages?: boolean; isWanted?: () => boolean } = {},
-  ): Promise<boolean> {
+  /** Deletes all that the log holds of a removed host. Returns false if something remains. */
+  async #deleteContents(host: string, isWanted: () => boolean): Promise<boolean> {
     const { queueAdmin, schedules, clients } = this.#ports;
     const goesOn = (): boolean => !this.#isClosed && !this.#ports.hasHost(host) && isWanted();
     for (let i = 0; i < closingChecksMax && (await clients.all('connections', '', [host])).items.length > 0; i++)
@@ -105,10 +87,8 @@ export class HostRemovals {
       const { done } = await queueAdmin.carryOut({ ...deletion, queue: wholeHostName(host) });
       if (!done) return false;
       const scheduled = await schedules.list(host);
-      if (keepsMessages && scheduled.length > 0) return false;
       await inBatches(scheduled, goesOn, ({ id }) => schedules.remove(id, host));
       const queues = await this.#findQueues(host, round === 0);
-      if (keepsMessages && (await this.countMessages(host)) > 0) return false;
       const hadBacklog = goesOn() && (await this.#discardBacklog(host));
       if (scheduled.length + queues.size === 0 && !hadBacklog) return true;
       await inBatches([...queues], goesOn, (queue) => this.#deleteQueue(queue));
@@ -181,7 +161,7 @@ export class HostRemovals {
     for (await this.#pause(0); isWanted(); await this.#pause(retryMs)) {
       // A host in `removingHosts` can still exist: a node's configuration file can define it, or a repair can have lost
       // the end of an earlier removal. The messages of such a host stay.
-      if (!hasHost(host) && !(await this.deleteContents(host, { isWanted }))) continue;
+      if (!hasHost(host) && !(await this.#deleteContents(host, isWanted))) continue;
       if (this.#isClosed) return;
       if (typeof (await work.proposeAndWait((admin) => admin.endHostRemoval(host))) !== 'number') continue;
       log.info(`the removal of virtual host ${host} has ended`, { host });

@@ -7,6 +7,7 @@ import type {
   DestinationSendStatus,
   Request,
   SessionEndpoint,
+  Feature,
 } from '@lockstep/core';
 import { TurnList } from '@lockstep/kernel';
 import type { InputScheduler, LogPosition, NodeId, SessionId, TurnTask } from '@lockstep/kernel';
@@ -234,7 +235,7 @@ export class BrokerRunner implements BrokerPort {
     this.#broker.replica.scheduleDigestOf(destination, name);
   readonly findTemporary: BrokerPort['findTemporary'] = (destination, login) =>
     this.#broker.replica.findTemporary(destination, login);
-  readonly hasFeature: BrokerPort['hasFeature'] = (feature) => this.#broker.edge.hasFeature(feature);
+  readonly hasFeature = (feature: Feature): boolean => this.#broker.edge.hasFeature(feature);
 
   needsLiteralName(destination: string): boolean {
     return this.#broker.edge.needsLiteralName(destination);

@@ -26,7 +26,6 @@ class Bench {
       openLinks() {},
       hasHost: () => true,
       takeAnnouncedHosts: () => [],
-      level: () => Infinity,
       clusterId: () => 'cluster',
       clock: {
         monotonicMs: () => this.#nowMs,

@@ -293,7 +293,7 @@ t.test('a burst above the limit for unsent data closes the channel only if the m
 function attachment(consumers: number): Extract<NodeMessage, { type: 'attach' }> {
   const options = { prefetchMessages: 1, prefetchBytes: 1000, window: 0, attributes: null, binding: null };
   const all = Array.from({ length: consumers }, (_, i) => {
-    return { consumer: i, destination: `/queue/q${i % 100}`, ...options, held: [i], heldInMemory: [] };
+    return { consumer: i, destination: `/queue/q${i % 100}`, ...options, held: [i] };
   });
   return { type: 'attach', epoch: 1, attachedAt: 0, consumers: all, topics: [{ topic: '/topic/t', consumers: 1 }] };
 }

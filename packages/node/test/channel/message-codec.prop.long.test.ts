@@ -28,7 +28,6 @@ const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 50 }),
   fc.nat({ max: 20_000 }).map((length) => new Uint8Array(length).fill(length)),
 );
-const floats = fc.array(fc.double({ noNaN: true }), { maxLength: 8 });
 const naturals = fc.array(natural, { maxLength: 8 });
 const consumerAttributes = objectOf<ConsumerAttributes>({
   priority: fc.integer(),
@@ -104,7 +103,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
     type: typed('attach'),
     epoch: natural,
     attachedAt: natural,
-    consumers: fc.array(objectOf({ ...subscription, held: naturals, heldInMemory: floats }), { maxLength: 4 }),
+    consumers: fc.array(objectOf({ ...subscription, held: naturals }), { maxLength: 4 }),
     topics,
   }),
   fc
@@ -145,13 +144,6 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   objectOf({ type: typed('refusedSession'), session: natural }),
   objectOf({ type: typed('receipted'), session: natural, number: natural }),
   objectOf({ type: typed('confirmed'), number: natural }),
-  objectOf({ type: typed('skip'), number: natural }),
-  objectOf({
-    type: typed('settleInMemory'),
-    consumer: natural,
-    outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return'),
-    positions: floats,
-  }),
   objectOf({
     type: typed('advisoryEvent'),
     event: objectOf<AdvisoryEvent>({
@@ -204,7 +196,6 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
   objectOf({ type: typed('contested'), consumer: natural }),
   objectOf({ type: typed('revoked'), consumer: natural, applied: natural }),
   objectOf({ type: typed('interested'), topic: text }),
-  objectOf({ type: typed('queueHasVolatileMessages'), queue: text }),
   objectOf({ type: typed('accepted'), number: natural }),
   objectOf({ type: typed('confirmRefusals'), number: natural }),
   objectOf({ type: typed('confirm'), number: natural, applied: natural }),
@@ -215,15 +206,6 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
   objectOf({ type: typed('unbound'), number: natural, refusal: fc.option(refusal) }),
   objectOf({ type: typed('advised'), on: fc.boolean() }),
   objectOf({ type: typed('window'), bytes: natural, reason: text }),
-  objectOf({
-    type: typed('deliverFromMemory'),
-    consumer: natural,
-    position: fc.double({ noNaN: true }),
-    counts: natural,
-    epoch: natural,
-    ...published,
-  }),
-  objectOf({ type: typed('memory'), isFull: fc.boolean() }),
 );
 
 /** Returns the frames that a reader finds in a stream that arrives in pieces, cut at the given places. */

@@ -24,7 +24,7 @@ const attributes = {
   selector: 's',
   ackTimeoutMs: 5,
 };
-const attached = { ...request, binding: null, attributes: null, held: [5], heldInMemory: [-2] };
+const attached = { ...request, binding: null, attributes: null, held: [5] };
 const group = { consumer: 1, destination: 'q', positions: [2, 3] };
 const groups = [
   { ...group, outcome: 'return' },
@@ -38,7 +38,7 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'open', run: 'r' }, '020172'],
   [
     { type: 'attach', epoch: 1, attachedAt: 2, consumers: [attached], topics: [{ topic: 't', consumers: 3 }] },
-    '0301020101017102ac02040000010501c00000000000000001017403',
+    '0301020101017102ac0204000001050001017403',
   ],
   [{ type: 'propose', number: 1, lastCompleted: 2, commands: [bytes], sessions: [3] }, '040102010207080103'],
   [{ type: 'settle', number: 2, canWait: true, groups }, '05020102010171040202030101710504020203'],
@@ -58,11 +58,6 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'undeliverable', consumer: 1, position: 2 as LogPosition, size: 3 }, '0b010203'],
   [{ type: 'release', consumer: 1, positions: [2] }, '0c010102'],
   [{ type: 'sync', number: 1 }, '0d01'],
-  [{ type: 'skip', number: 1 }, '0e01'],
-  [
-    { type: 'settleInMemory', consumer: 1, outcome: 'delay', delayMs: 2, positions: [-3] },
-    '0f0105400000000000000001c008000000000000',
-  ],
   [
     { type: 'advisoryEvent', event: { kind: 'FULL', destination: 'q', details: { a: 1 } } },
     '10165b2246554c4c222c2271222c5b5b2261222c315d5d5d',
@@ -99,17 +94,11 @@ const fromMaster: readonly [MasterMessage, string][] = [
   [{ type: 'published', number: 1, refusal: null }, '270100'],
   [{ type: 'window', bytes: 1, reason: 'r' }, '283ff00000000000000172'],
   [{ type: 'synced', number: 1, applied: 2 }, '290102'],
-  [
-    { type: 'deliverFromMemory', consumer: 5, position: -6, counts: 7, epoch: 8, ...published },
-    '2a05c018000000000000070802030174401000000000000001000106020708',
-  ],
-  [{ type: 'memory', isFull: true }, '2b01'],
   [{ type: 'advised', on: true }, '2c01'],
   [{ type: 'contested', consumer: 1 }, '2d01'],
   [{ type: 'revoked', consumer: 1, applied: 2 }, '6f0102'],
   [{ type: 'revokedSome', consumer: 1, applied: 2, positions: [3] }, '7101020103'],
   [{ type: 'grantEnded', pull: 1, applied: 2, isEmpty: true, reason: 'standby' }, '800102010103'],
-  [{ type: 'queueHasVolatileMessages', queue: 'q' }, '2e0171'],
   [{ type: 'unbound', number: 1, refusal }, '3201010166'],
   [{ type: 'time', timeMs: 1 }, '333ff0000000000000'],
   [{ type: 'confirm', number: 1, applied: 2 }, '3c0102'],

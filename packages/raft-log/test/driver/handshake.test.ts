@@ -19,7 +19,6 @@ const identity = (node: string): LocalIdentity => ({
   witness: false,
   run: `${node}-run`,
 });
-const levelOneIdentity = (node: string): LocalIdentity => ({ ...identity(node), levels: { min: 1, max: 1 }, run: '' });
 const nonce = (fill: number): Uint8Array => new Uint8Array(16).fill(fill);
 const secret = encodeText('s');
 const acceptAll = (): null => null;
@@ -45,25 +44,25 @@ t.test('a handshake tells each side the identity of the other one', async (t) =>
 t.test('the acceptor accepts only a proof that the dialler made with the secret for this connection', async (t) => {
   const opened = (): { acceptor: AcceptHandshake; answer: Uint8Array } => {
     const acceptor = new AcceptHandshake(identity('b'), secret, nonce(2), acceptAll);
-    return { acceptor, answer: body(acceptor.step(encodeHello(hello, 2)).send[0]) };
+    return { acceptor, answer: body(acceptor.step(encodeHello(hello)).send[0]) };
   };
   const { answer } = opened();
-  const parsed = parseHandshakeFrame(answer, 2);
+  const parsed = parseHandshakeFrame(answer);
   const given = parsed?.type === 'answer' ? parsed : null;
   const signed = given?.signed ?? new Uint8Array(0);
-  const otherHello = encodeHello({ ...hello, nonce: nonce(9) }, 2);
+  const otherHello = encodeHello({ ...hello, nonce: nonce(9) });
   const forged: [string, Uint8Array][] = [
     ['an empty proof', new Uint8Array(0)],
     ['a proof of zeros', new Uint8Array(32)],
     ["the acceptor's own proof", given?.proof ?? new Uint8Array(0)],
-    ['a proof with another secret', makeProof(encodeText('t'), 'dialler', encodeHello(hello, 2), signed)],
+    ['a proof with another secret', makeProof(encodeText('t'), 'dialler', encodeHello(hello), signed)],
     ['a proof for another connection', makeProof(secret, 'dialler', otherHello, signed)],
   ];
   for (const [name, proof] of forged) {
     const { acceptor } = opened();
     t.equal(refusalOf(acceptor.step(encodeProof(proof)).outcome), 'secret', name);
   }
-  const right = makeProof(secret, 'dialler', encodeHello(hello, 2), signed);
+  const right = makeProof(secret, 'dialler', encodeHello(hello), signed);
   t.equal(opened().acceptor.step(encodeProof(right)).outcome?.type, 'accepted');
 });
 
@@ -84,13 +83,13 @@ t.test('the acceptor validates a hello only after a valid proof', async (t) => {
     return { code: 'broker', text: 'not ours' };
   };
   const acceptor = new AcceptHandshake(identity('b'), secret, nonce(2), validate);
-  acceptor.step(encodeHello(hello, 2));
+  acceptor.step(encodeHello(hello));
   t.equal(refusalOf(acceptor.step(encodeProof(new Uint8Array(32))).outcome), 'secret');
   t.equal(validations, 0);
 });
 
 t.test('a hello of another protocol version is refused with both version numbers', async (t) => {
-  const bytes = Uint8Array.from(encodeHello(hello, 2));
+  const bytes = Uint8Array.from(encodeHello(hello));
   bytes[6] = 3;
   const acceptor = new AcceptHandshake(identity('b'), secret, nonce(2), acceptAll);
   const step = acceptor.step(bytes.subarray(0, 20));
@@ -99,39 +98,21 @@ t.test('a hello of another protocol version is refused with both version numbers
   t.match(dialler.step(body(step.send[0])).outcome, { refusal: { code: 'version' }, byPeer: true });
 });
 
-t.test('a node of feature level 1 refuses the newer hello, and accepts version 1', async (t) => {
-  const newest = new DialHandshake(identity('a'), kind, secret, nonce(1), acceptAll);
-  const refusing = new AcceptHandshake(levelOneIdentity('b'), secret, nonce(2), acceptAll);
-  const refused = refusing.step(body(newest.opening[0]));
-  t.match(refused.outcome, {
-    refusal: { code: 'version', text: /version 2 of the peer protocol, this node version 1/ },
+t.test('a hello of the first layout is refused with the two ways to upgrade', async (t) => {
+  const bytes = Uint8Array.from(encodeHello(hello));
+  bytes[6] = 1;
+  const step = new AcceptHandshake(identity('b'), secret, nonce(2), acceptAll).step(bytes);
+  t.match(parseHandshakeFrame(body(step.send[0])), {
+    refusal: { text: /0\.10\.0 first, or stop all nodes.*their data$/ },
   });
-
-  for (const [from, to] of [
-    [identity('a'), levelOneIdentity('b')],
-    [levelOneIdentity('a'), identity('b')],
-  ] as const) {
-    const dialler = new DialHandshake(from, kind, secret, nonce(1), acceptAll, 1);
-    const acceptor = new AcceptHandshake(to, secret, nonce(2), acceptAll);
-    const proof = dialler.step(body(acceptor.step(body(dialler.opening[0])).send[0]));
-    const accepted = acceptor.step(body(proof.send[0]));
-    t.match(accepted.outcome, {
-      type: 'accepted',
-      hello: { node: 'a', levels: { min: 1, max: 1 }, level: 1, run: '' },
-    });
-    t.match(dialler.step(body(accepted.send[0])).outcome, { type: 'accepted', hello: { levels: { max: 1 } } });
-  }
 });
 
-t.test(
-  'version 2 of the hello contains the feature levels, and additional fields at its end are ignored',
-  async (t) => {
-    const bytes = encodeHello({ ...hello, levels: { min: 2, max: 9 }, level: 3, witness: true }, 2);
-    const longer = Uint8Array.from([...bytes.subarray(0, -1), 3, 7, 7, 7]);
-    t.match(parseHandshakeFrame(longer, 2), {
-      hello: { levels: { min: 2, max: 9 }, level: 3, witness: true, run: 'a-run' },
-    });
-    const impossible = encodeHello({ ...hello, levels: { min: 3, max: 2 } }, 2);
-    t.equal(parseHandshakeFrame(impossible, 2), null);
-  },
-);
+t.test('the hello contains the feature levels, and additional fields at its end are ignored', async (t) => {
+  const bytes = encodeHello({ ...hello, levels: { min: 2, max: 9 }, level: 3, witness: true });
+  const longer = Uint8Array.from([...bytes.subarray(0, -1), 3, 7, 7, 7]);
+  t.match(parseHandshakeFrame(longer), {
+    hello: { levels: { min: 2, max: 9 }, level: 3, witness: true, run: 'a-run' },
+  });
+  const impossible = encodeHello({ ...hello, levels: { min: 3, max: 2 } });
+  t.equal(parseHandshakeFrame(impossible), null);
+});

@@ -272,14 +272,11 @@ t.test('the leader reaches a member at its changed address', async (t) => {
 });
 
 t.test('in a rolling upgrade, the new feature level is used only when all members support it', async (t) => {
-  const cluster = foundedByThree('upgrade', ['d'], { levelMax: 1 });
+  const cluster = foundedByThree('upgrade', ['d'], { levelMax: 10 });
   await cluster.untilLed();
   await cluster.commit('old');
-  const refusal = await change(cluster, cluster.leader!, add('d'));
-  t.match(refusal, { done: false, why: 'refused', reason: /runs an older program/ });
   for (const [upgraded, name] of ['a', 'b', 'c'].entries()) {
-    t.ok(await untilLevel(cluster, 1, ['a', 'b', 'c']), `${upgraded} of 3 members are upgraded`);
-    t.equal(cluster.member(cluster.leader!).log?.raft?.status.configuration.index, 0, 'no configuration is in the log');
+    t.ok(await untilLevel(cluster, 10, ['a', 'b', 'c']), `${upgraded} of 3 members are upgraded`);
     cluster.kill(name);
     cluster.start(name, { levelMax: null });
     await cluster.untilLed();
@@ -302,15 +299,15 @@ t.test('in a rolling upgrade, the new feature level is used only when all member
   // A downgrade is refused.
   const name = ['a', 'b', 'c'].find((one) => one !== cluster.leader)!;
   cluster.kill(name);
-  const old = cluster.start(name, { levelMax: 1 });
+  const old = cluster.start(name, { levelMax: 10 });
   t.ok(await cluster.until(() => old.failure !== null));
-  t.match(old.failure?.message, /level|version 2/);
+  t.match(old.failure?.message, /level/);
   cluster.world.host(name).crash();
   cluster.world.host(name).replaceDisk();
-  cluster.start(name, { levelMax: 1 });
+  cluster.start(name, { levelMax: 10 });
   await cluster.pass(5000);
   t.equal(cluster.member(name).log?.status.state, 'blank');
-  t.match(cluster.member(name).lines.join('\n'), /level \d+ is in use: it needs a newer program|version 2 of the peer/);
+  t.match(cluster.member(name).lines.join('\n'), /level \d+ is in use: it needs a newer program/);
 });
 
 t.test('the membership survives snapshots and a restart of all members', async (t) => {

@@ -116,19 +116,14 @@ for (const elections of forgottenElections) {
   });
 }
 
-for (const [levelMax, kind] of [
-  [null, 'replicated'],
-  [4, 'unknown'],
-] as const) {
-  t.test(`without a loss, the entries of a removed member are ${kind} (highest level: ${levelMax})`, async (t) => {
-    const cluster = new Cluster('removed', { changes: () => ({ levelMax }) }).startAll();
-    const leader = await cluster.untilLed();
-    await cluster.commit('shared');
-    await cluster.pass(2000);
-    cluster.kill(leader);
-    t.same(await removeAndStart(cluster, leader), { kind });
-  });
-}
+t.test('without a loss, the entries of a removed member are replicated', async (t) => {
+  const cluster = new Cluster('removed').startAll();
+  const leader = await cluster.untilLed();
+  await cluster.commit('shared');
+  await cluster.pass(2000);
+  cluster.kill(leader);
+  t.same(await removeAndStart(cluster, leader), { kind: 'replicated' });
+});
 
 t.test('when all members start together, the one outside the majority stops, although its term is later', async (t) => {
   const { cluster, keeper, others } = await loseEntries('killed', 3, 1);

@@ -427,32 +427,6 @@ t.test('with TLS, a peer must have a certificate for its node id', async (t) => 
   }
 });
 
-t.test('a node of feature level 1 can connect until level 2 is in use', async (t) => {
-  const first = { levels: { min: 1, max: 1 } };
-  const { world, a, b } = await pair(9, ['s', 's'], first);
-  await world.simulation.runUntil(() => a.reachable.length > 0 && b.reachable.length > 0, 1000);
-  t.same([a.warnings, a.hellos[0]?.levels, b.hellos[0]?.levels], [[], { min: 1, max: 1 }, { min: 1, max: 1 }]);
-  // Messages of level 2 are not sent to it, because it would treat them as invalid.
-  a.transport.send(node('b'), { type: 'snapshotWorking', index: 7 });
-  a.transport.send(node('b'), heartbeat('a', 'b', 4));
-  a.transport.flush();
-  t.ok(await world.simulation.runUntil(() => b.received.length > 0, 1000));
-  await world.simulation.runUntil(world.simulation.nowMs + 100);
-  t.same(b.received, [{ from: 'a', message: heartbeat('a', 'b', 4) }]);
-  b.leading = true;
-  const tunnel = await world.simulation.run(() => a.transport.dialChannel(node('b')));
-  tunnel.start({ data() {}, drain() {}, end() {}, close() {} });
-  tunnel.destroy();
-
-  const late = await pair(10, ['s', 's'], first, { level: 2 });
-  await late.world.simulation.runUntil(60_000);
-  t.same([late.a.reachable, late.b.reachable], [[], []]);
-  for (const { warnings } of [late.a, late.b]) {
-    t.match(warnings.join('\n'), /it supports feature levels up to 1, and level 2 is in use: it needs a newer program/);
-    t.ok(warnings.length <= 4, `${warnings.length} warnings in a minute`);
-  }
-});
-
 t.test('a peer learns the new feature levels of an upgraded node when it reconnects', async (t) => {
   const { world, a, b } = await pair(11, [null, null], { levels: { min: 1, max: 1 } });
   await world.simulation.runUntil(() => a.reachable.length > 0 && b.reachable.length > 0, 1000);

@@ -30,12 +30,12 @@ t.test('the longest notice fits into a hello, and does not change its other fiel
   };
   const takeover = noticeAfter(9);
   t.equal(takeover.formers.length, formersMax);
-  const [plain, extended] = [encodeHello(hello, 2), encodeHello({ ...hello, takeover }, 2)];
-  t.same(parseHandshakeFrame(extended, 2), { type: 'hello', version: 2, hello: { ...hello, takeover } });
+  const [plain, extended] = [encodeHello(hello), encodeHello({ ...hello, takeover })];
+  t.same(parseHandshakeFrame(extended), { type: 'hello', hello: { ...hello, takeover } });
   t.same(extended.subarray(0, plain.length - 1), plain.subarray(0, -1));
   t.equal(extended[plain.length - 1], extended.length - plain.length, 'older programs skip this many bytes');
   const named = { ...hello, takeover: { ...takeover, leader: { id: 'd' as NodeId, address: '[::1]:61619' } } };
-  t.same(parseHandshakeFrame(encodeHello(named, 2), 2), { type: 'hello', version: 2, hello: named });
+  t.same(parseHandshakeFrame(encodeHello(named)), { type: 'hello', hello: named });
 });
 
 t.test('a notice replaces earlier clusters too, and tells a rival from a successor', async (t) => {

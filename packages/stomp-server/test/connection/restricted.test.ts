@@ -34,7 +34,6 @@ async function start(): Promise<{ bench: ConnectionBench; state: { restriction: 
       },
     },
   });
-  Object.assign(bench.broker, { hasFeature: () => true });
   return { bench, state };
 }
 

@@ -49,7 +49,6 @@ export class ScriptedBroker implements BrokerPort {
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
   readonly findTemporary = (): undefined => undefined;
-  readonly hasFeature = (): boolean => false;
 
   policyOf(): typeof defaultPolicy {
     return defaultPolicy;

@@ -126,20 +126,3 @@ t.test('an ERROR reports the earliest refused request, even if a later one is an
   t.equal(errorOf(frames), 'SEND /topic/a: full');
   t.match(frames[0], /\nreceipt-id:a\n/);
 });
-
-t.test('below feature level 6, a refusal ends every session, and no settlement has an error', async () => {
-  const bench = new SessionBench();
-  bench.hasFeature = () => false;
-  bench.client('CONNECT', { 'accept-version': '1.2', 'on-refusal': 'continue' });
-  t.notMatch(bench.written()[0], 'on-refusal');
-  t.same(bench.requests(), []);
-  bench.client('SUBSCRIBE', { id: 's', destination: '/queue/a', ack: 'client' }).answer();
-  bench.deliver({ position: 5 }).client('NACK', { id: '5', error: 'failed' });
-  const requests = bench.requests();
-  t.match(requests, [{ type: 'settle' }]);
-  t.notMatch(JSON.stringify(requests), 'failed');
-  for (const request of requests)
-    if ('token' in request)
-      bench.session.handleEffect({ type: 'reply', session: bench.id, token: request.token, refusal: null });
-  t.ok(bench.client('SEND', { destination: '/queue/*', receipt: 'r' }).session.isOver);
-});

@@ -51,11 +51,3 @@ t.test('a SEND whose name would not do what it says is refused', async (t) => {
   ] as const)
     t.match(sent(headers), error, JSON.stringify(headers));
 });
-
-t.test('names are refused at an earlier feature level', async (t) => {
-  for (const headers of [{ ...name, ...cron }, removal]) {
-    const bench = SessionBench.connected('1.2');
-    bench.hasFeature = () => false;
-    t.equal(sent(headers, '', bench), 'SEND: named schedules need feature level 7');
-  }
-});

@@ -35,10 +35,3 @@ t.test('a SEND whose key would not do what it says is refused', async (t) => {
   ] as const)
     t.match(sent(headers), error, JSON.stringify(headers));
 });
-
-t.test('keys and postponements are refused at an earlier feature level', async (t) => {
-  const older = (): SessionBench => Object.assign(SessionBench.connected('1.2'), { hasFeature: () => false });
-  t.equal(sent(key, older()), 'SEND: keys need feature level 8');
-  const bench = older().client('NACK', { id: '1', action: 'postpone', delay: '1' });
-  t.equal(errorOf(bench.written()), 'NACK: action postpone needs feature level 8');
-});

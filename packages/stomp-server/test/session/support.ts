@@ -137,7 +137,6 @@ export class SessionBench {
   readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
   durableChange = (): 'new' | 'none' => 'new';
   needsLiteralName = (): boolean => false;
-  hasFeature = (): boolean => true;
   releaseCopies = (): boolean => false;
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;

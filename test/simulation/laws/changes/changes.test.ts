@@ -3,9 +3,8 @@ import { fullAccess, HostAccess } from '@lockstep/core';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { askAdminPort } from '../admin-port.ts';
 import { judge } from '../judge.ts';
-import { linkUser, operator, userEntry } from '../run.ts';
+import { linkUser, userEntry } from '../run.ts';
 import type { ChangeStep, Client, Entry, Headers, Run, Settings, Step } from '../run.ts';
 import type { Stage } from '../stage.ts';
 
@@ -141,50 +140,27 @@ t.test('a topic loses its retained messages with its policy, also if the master 
   t.equal(depthsOf(imported.stage)['/retained/a'], 2, 'messages that are imported later wait for their policy');
 });
 
-t.test('the name of a host waits for its removal, which below feature level 6 is the work of any node', async (t) => {
+t.test('the name of a host waits for its removal', async (t) => {
   const filled = { virtualHosts: [shop], clients: { ann: clientOf('ann', 'shop') }, steps: send('ann', '/queue/q', 3) };
-  for (const isRecorded of [true, false]) {
-    const { stage } = await play(t, filled);
-    const { services, appliedSettings, broker } = stage.nodes('paris')[0]!;
-    const { current } = appliedSettings;
-    const document = JSON.stringify({ ...(JSON.parse(current.document) as Entry), virtualHosts: undefined });
-    const run = <Result>(work: () => Promise<Result>): Promise<Result> => stage.world.simulation.run(work);
-    const addAgain = () => services.settings.add({ ...current, revision: 3, addedHosts: ['shop'] });
-    const removal = services.settings.add({
-      ...current,
-      revision: 2,
-      document,
-      removedHosts: isRecorded ? ['shop'] : [],
-    });
-    await stage.world.simulation.runUntil(() => appliedSettings.current.revision === 2);
-    if (isRecorded) t.match(await run(addAgain), { done: false, why: 'outdated' });
-    await run(() => removal);
-    const { hostRemovals } = services;
-    t.ok(await run(() => (isRecorded ? hostRemovals.waitFor('shop', 5000) : hostRemovals.deleteContents('shop'))));
-    t.equal(broker.replica.usageOf('shop').messages, 0);
-    t.match(await run(addAgain), { done: true });
-  }
-});
-
-t.test('below feature level 6, a removal without force keeps the messages that come during it', async (t) => {
-  for (const headers of [null, [], [['AMQ_SCHEDULED_CRON', '0 0 29 2 *']]] as const) {
-    const { stage } = await play(t, { virtualHosts: [shop], clients: {}, steps: [] });
-    const { services, broker } = stage.nodes('paris')[0]!;
-    Object.defineProperty(services.hostRemovals, 'areRecorded', { value: false });
-    const add = services.settings.add.bind(services.settings);
-    services.settings.add = async (revision) => {
-      const message = { destination: '/queue/q', headers: headers ?? [], body: new Uint8Array() };
-      const access = new HostAccess(fullAccess, 'shop');
-      if (headers !== null) await services.publisher.publish(message, { host: 'clients', port: 1 }, access);
-      return add(revision);
-    };
-    const { route, body } = edit('remove', 'virtualHosts', 'shop', {}, { force: false });
-    const request = { user: operator, route, body: body!, parameters: {}, query: {} };
-    const { status, answer } = await askAdminPort(stage.world.simulation, stage.broker('paris').member(0), request);
-    t.equal(status, 200);
-    t.equal(/shop has received 1 message during its removal, so the broker keeps/.test(answer), headers !== null);
-    t.equal(broker.replica.usageOf('shop').messages, headers === null ? 0 : 1);
-  }
+  const { stage } = await play(t, filled);
+  const { services, appliedSettings, broker } = stage.nodes('paris')[0]!;
+  const { current } = appliedSettings;
+  const document = JSON.stringify({ ...(JSON.parse(current.document) as Entry), virtualHosts: undefined });
+  const run = <Result>(work: () => Promise<Result>): Promise<Result> => stage.world.simulation.run(work);
+  const addAgain = () => services.settings.add({ ...current, revision: 3, addedHosts: ['shop'] });
+  const removal = services.settings.add({
+    ...current,
+    revision: 2,
+    document,
+    removedHosts: ['shop'],
+  });
+  await stage.world.simulation.runUntil(() => appliedSettings.current.revision === 2);
+  t.match(await run(addAgain), { done: false, why: 'outdated' });
+  await run(() => removal);
+  const { hostRemovals } = services;
+  t.ok(await run(() => hostRemovals.waitFor('shop', 5000)));
+  t.equal(broker.replica.usageOf('shop').messages, 0);
+  t.match(await run(addAgain), { done: true });
 });
 
 t.test('the removal of a host takes back the messages that are bound to its link', async (t) => {

@@ -198,7 +198,7 @@ export class MasterAttachment {
 
   /** `owned`: the message's bytes are already a copy. */
   #handleDue(message: EdgeMessage, owned: boolean, effects: BrokerEffect[]): void {
-    const { state, consumers, localCopies } = this.#parts;
+    const { consumers, localCopies } = this.#parts;
     switch (message.type) {
       case 'stale':
         return this.setEpoch(0, effects);

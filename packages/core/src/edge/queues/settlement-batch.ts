@@ -74,8 +74,9 @@ export class SettlementBatch {
     const action = this.#countingOnce(consumer, requested, positions);
     let group: PendingSettlements | null = null;
     for (const position of positions) {
-      const count = this.#take(consumer, action, position);
+      const count = consumer.ledger.get(position);
       if (count === undefined) continue;
+      consumer.ledger.delete(position);
       group ??= consumer.addGroup(action, 'in-transaction');
       group.positions.push(position);
       group.counts.push(count);

@@ -306,7 +306,6 @@ export class StreamReaders implements StreamWatcher {
     options = this.#ports.options,
     isDeclared = (queue: string): boolean => this.#ports.state.messages.streams.isDeclared(queue),
   ): Refusal | null {
-    const { state } = this.#ports;
     for (const source of sources) {
       if (isTopic(source)) {
         const pattern = hasWildcard(source) ? DestinationPattern.parse(source) : undefined;

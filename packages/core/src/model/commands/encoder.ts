@@ -198,13 +198,8 @@ export function writeImportEnd(
 
 /**
  * Builds the command that removes messages from their queue, even if consumers hold them. Missing messages are ignored.
- * `reason`: see `writeRemovals`.
  */
-export function discardCommand(
-  queue: string,
-  positions: readonly number[],
-  reason: LeaveReason | null = null,
-): Uint8Array {
+export function discardCommand(queue: string, positions: readonly number[], reason: LeaveReason): Uint8Array {
   const out = new ByteWriter(0);
   writeSettleHead(out);
   writeRemovals(out, encodeText(queue), reason, positions);

@@ -121,7 +121,7 @@ t.test('a rehearsal only raises the alarm', async (t) => {
   }
 });
 
-t.test('a hello has its condition after any notice, from feature level 8', async (t) => {
+t.test('a hello has its condition after any notice', async (t) => {
   const clusterId = 'f'.repeat(32);
   const takeover = {
     number: 9,
@@ -130,8 +130,6 @@ t.test('a hello has its condition after any notice, from feature level 8', async
   };
   for (const notice of [{}, { takeover }, { replaces: { clusterId, address: 'a:1' } }]) {
     const hello = { ...helloOf(a, 'x', { role: 'leader', restore: 'open', isStandby: true }), ...notice };
-    t.same(parseHandshakeFrame(encodeHello(hello, 2), 2), { type: 'hello', hello, version: 2 });
-    const levels = { min: 1, max: 7 };
-    t.same(encodeHello({ ...hello, levels }, 2), encodeHello({ ...helloOf(a, 'x', null), ...notice, levels }, 2));
+    t.same(parseHandshakeFrame(encodeHello(hello)), { type: 'hello', hello });
   }
 });

@@ -1,13 +1,15 @@
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import { configurationLevel } from '../../../src/driver/levels.ts';
+import { supportedLevels } from '../../../src/driver/levels.ts';
 import { Cluster } from '../cluster.ts';
 
 async function found(seed: string, names: readonly string[]): Promise<[Cluster, string, ...string[]]> {
   const cluster = new Cluster(seed, { names }).startAll();
   const leader = await cluster.untilLed();
-  await cluster.until(() => names.every((name) => (cluster.member(name).log?.status.level ?? 0) >= configurationLevel));
+  await cluster.until(() =>
+    names.every((name) => (cluster.member(name).log?.status.level ?? 0) >= supportedLevels.min),
+  );
   await cluster.pass(1000);
   return [cluster, leader, ...names.filter((name) => name !== leader)];
 }

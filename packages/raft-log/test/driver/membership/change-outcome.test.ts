@@ -9,7 +9,7 @@ import type { MemberChangeResult } from '../../../src/driver/membership/operator
 function outcomeAfterResigning(commitIndex: number, termOfEntry: number): Promise<MemberChangeResult> {
   const raft = { role: 'leader', term: 1, commitIndex: 4, termAt: () => termOfEntry };
   const options = { random: new SimRandom('requests') };
-  const context = { raft, options, clock: { monotonicMs: () => 0 }, members: { level: 4 }, changeMembership: () => 5 };
+  const context = { raft, options, clock: { monotonicMs: () => 0 }, changeMembership: () => 5 };
   const requests = new OperatorRequests(context as never, {} as never, {} as never, async () => false);
   const outcome = requests.change({ remove: ['a' as NodeId] });
   Object.assign(raft, { role: 'follower', term: 2, commitIndex });

@@ -10,47 +10,6 @@ import { ManualClock } from '../storage/harness.ts';
 
 const id = (name: string): NodeId => name as NodeId;
 const at = (...names: string[]) => names.map((name) => ({ id: id(name), address: { host: name, port: 7000 } }));
-const small = { snapshotBytes: 4096, segmentBytes: 4096, tailBytesMax: 2048 };
-
-async function commitMany(cluster: Cluster, from: number, to: number): Promise<void> {
-  for (let i = from; i < to; i += 1) await cluster.commit(`keep ${i}`, 100);
-}
-
-function countLines(cluster: Cluster, name: string, text: RegExp): number {
-  return cluster.member(name).lines.filter((line) => text.test(line)).length;
-}
-
-t.test('a member that is too old to fetch records logs this once per start, and so does its leader', async (t) => {
-  const cluster = new Cluster('too old', { settings: small });
-  cluster.start('a');
-  // c keeps the older program, so that the feature level does not rise when b is upgraded.
-  for (const name of ['b', 'c']) cluster.start(name, { levelMax: 1 });
-  const leader = await cluster.untilLed();
-  t.equal(leader, 'a', 'the seed determines the leader');
-  const ofLeader =
-    /WARN node b is too far behind for the log\. Fetching the snapshot's \d+ live records requires feature level 2, and its program supports levels up to 1/;
-  const ofMember =
-    /WARN this node lacks \d+ live records of the snapshot; fetching them requires feature level 2, and its program supports levels up to 1: it stays down until it is upgraded/;
-  for (const round of [1, 2]) {
-    cluster.world.host('b').crash();
-    cluster.world.host('b').replaceDisk();
-    await commitMany(cluster, 0, 60);
-    cluster.start('b', { levelMax: 1 });
-    t.ok(await cluster.until(() => countLines(cluster, 'b', ofMember) === 1), cluster.logText());
-    for (let i = 0; i < 10; i += 1) {
-      await commitMany(cluster, 60, 70);
-      await cluster.pass(2000);
-    }
-    t.ok(countLines(cluster, 'b', /receiving a snapshot/) > 0);
-    t.equal(countLines(cluster, 'b', ofMember), 1);
-    t.equal(countLines(cluster, leader, ofLeader), round);
-    cluster.kill('b');
-    cluster.start('b', { levelMax: null });
-    const has = (): boolean => cluster.texts('b').length === cluster.texts(leader).length;
-    t.ok(await cluster.until(has), 'the member catches up after its upgrade');
-    t.equal(countLines(cluster, 'b', ofMember), 0);
-  }
-});
 
 async function change(cluster: Cluster, on: string, what: MembershipChange): Promise<MemberChangeResult | null> {
   let outcome: MemberChangeResult | null = null;
@@ -75,9 +34,9 @@ t.test(
     const leader = await cluster.untilLed();
     const follower = ['a', 'b', 'c'].find((name) => name !== leader)!;
     t.ok(await cluster.until(() => cluster.member(leader).log?.status.level === 11));
-    cluster.start('d', { members: at('d', leader, follower), levelMax: 1 });
+    cluster.start('d', { members: at('d', leader, follower), levelMax: 10 });
     await cluster.pass(3000);
-    const reason = 'node d: its program supports feature levels up to 1, and level 11 is in use: it must be upgraded';
+    const reason = 'node d: its program supports feature levels up to 10, and level 11 is in use: it must be upgraded';
     for (const asked of [leader, follower])
       t.same(await change(cluster, asked, add('d')), { done: false, why: 'refused', reason });
 
@@ -86,13 +45,13 @@ t.test(
       { done: true },
       'the feature levels of this node are not known yet',
     );
-    cluster.start('e', { members: at('e', leader), levelMax: 1 });
+    cluster.start('e', { members: at('e', leader), levelMax: 10 });
     const e = (): MemberStatus | undefined =>
       cluster.member(leader).log?.status.members.find((one) => one.id === id('e'));
     t.ok(await cluster.until(() => e()?.obstacle !== undefined), cluster.logText());
     t.match(e(), {
       part: 'joining',
-      obstacle: 'its program supports feature levels up to 1, and level 11 is in use: it must be upgraded',
+      obstacle: 'its program supports feature levels up to 10, and level 11 is in use: it must be upgraded',
     });
     cluster.kill('e');
     cluster.start('e', { members: at('e', leader), levelMax: null });

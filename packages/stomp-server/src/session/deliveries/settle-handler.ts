@@ -37,7 +37,7 @@ export class SettleHandler {
   }
 
   nack(frame: Frame): FrameError | null {
-    const action = readNackAction(frame, this.#context);
+    const action = readNackAction(frame);
     if (action instanceof FrameError) return action;
     if (action === 'keep') return this.#keep(frame);
     if (action === FORGET) return this.#forget(frame);
@@ -211,7 +211,7 @@ export class SettleHandler {
 }
 
 /** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
-function readNackAction(frame: Frame, context: SessionContext): SettlementAction | 'keep' | FrameError {
+function readNackAction(frame: Frame): SettlementAction | 'keep' | FrameError {
   const asked = readHeaders(frame, nackHeaders);
   if (asked instanceof FrameError) return asked;
   const { action, delayMs, isRequeued } = asked;
