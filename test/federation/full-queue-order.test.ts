@@ -5,7 +5,6 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { RawClient } from '../harness/raw-client.ts';
-import { buildReleased } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { Network } from './network.ts';
 import { alarmOf, bodiesOf, cut, numbered, run, send, subscribe, subscribeFor } from './outage-steps.ts';
@@ -23,12 +22,10 @@ const destinations = [
 /** The topics differ in their numbers of messages, so separate lanes would not stay in step. */
 const events = ['order.created', 'order.item', 'order.item', 'order.item', 'order.paid', 'shipped'];
 
-/** `older`: the broker that runs version 0.8.0. */
-async function start(t: Test, older?: string): Promise<{ network: Network; news: RawClient }> {
-  const launchOf = async (name: string) => (name === older ? { build: await buildReleased('0.8.0') } : {});
+async function start(t: Test): Promise<{ network: Network; news: RawClient }> {
   const network = await Network.start([
-    { name: 'hub', settings: { destinations }, launch: await launchOf('hub') },
-    { name: 'branch', links: ['hub'], settings: { destinations: [strict] }, launch: await launchOf('branch') },
+    { name: 'hub', settings: { destinations } },
+    { name: 'branch', links: ['hub'], settings: { destinations: [strict] } },
   ]);
   t.teardown(async () => network.stop(!t.passing()));
   return { network, news: await subscribeFor(network, 'hub', '/topic/news', ['branch']) };
@@ -84,12 +81,3 @@ t.test('3,000 topics of a full queue have one alarm, and another topic passes', 
   t.match(await run(network, 'hub', 'explain', '/topic/device.500'), '/queue/devices');
   t.match(await run(network, 'branch', 'explain', '/topic/device.2999'), 'refuses messages of /topic/device.>');
 });
-
-for (const older of isShortRun ? [] : ['hub', 'branch'])
-  t.test(`each topic keeps its own order if the ${older} runs 0.8.0`, async (t) => {
-    const { network } = await start(t, older);
-    const sent = await sendBacklog(network, 1800, toEvent);
-    const received = await receive(network, '/queue/orders', sent.length);
-    t.same(byRemainder(received, events.length), byRemainder(sent, events.length));
-    if (older === 'hub') await checkStrictGroups(t, network);
-  });

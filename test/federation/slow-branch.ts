@@ -1,5 +1,4 @@
 /** A hub whose own prices fill its queue for Lyon, which is behind a slow line. */
-import type { Launch } from '../harness/program-runs.ts';
 import type { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { Network } from './network.ts';
@@ -15,18 +14,15 @@ export interface SlowBranch {
 
 const settings = { destinations: [{ match: '/forward/lyon', maxMessages: 1000, whenFull: 'drop-oldest' }] };
 
-/** Resolves when Lyon has returned. `launches`: the brokers that run another version. */
-export async function startSlowBranch(
-  teardown: (network: Network) => void,
-  launches: Readonly<Record<string, Launch>> = {},
-): Promise<SlowBranch> {
+/** Resolves when Lyon has returned. */
+export async function startSlowBranch(teardown: (network: Network) => void): Promise<SlowBranch> {
   const plan = [
     { name: 'hub', settings },
     { name: 'lyon', links: [{ to: 'hub', bytesPerSecond: '4KiB' }] },
     { name: 'metz', links: ['hub'] },
     { name: 'nice', links: ['hub'] },
   ];
-  const network = await Network.start(plan.map((one) => ({ ...one, launch: launches[one.name] ?? {} })));
+  const network = await Network.start(plan);
   teardown(network);
   const alerts = {
     hub: await subscribeFor(network, 'hub', '/topic/alerts', ['nice']),

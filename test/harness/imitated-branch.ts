@@ -9,6 +9,16 @@ const heartBeatEveryMs = 2500;
 
 const limits = { headerBytesMax: 1 << 20, headersMax: 1000, bodyBytesMax: 1 << 24 };
 
+/** A broker refuses a hello that lacks one of these. */
+export const helloAbilities = {
+  locates: true,
+  closesAccounts: true,
+  takesParts: true,
+  knowsCollectors: true,
+  holdsLanes: true,
+  sharesLanes: true,
+};
+
 /** One connection to the hub, which is real or simulated. */
 export interface BranchWire {
   write(text: string): void;
@@ -76,9 +86,8 @@ export class ImitatedBranch {
 
   #greet(wire: BranchWire): void {
     const { name: broker, incarnation, networkTtl } = this.#options;
-    const abilities = { closesAccounts: true, takesParts: true, knowsCollectors: true, holdsLanes: true };
     const self = { broker, incarnation, link: 'hub', networkTtl };
-    wire.write(control({ type: 'hello', ...self, sends: true, takes: true, ...abilities }));
+    wire.write(control({ type: 'hello', ...self, sends: true, takes: true, ...helloAbilities }));
     const beat = (): void => {
       wire.write('\n');
       wire.after(heartBeatEveryMs, beat);

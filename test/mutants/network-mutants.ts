@@ -103,7 +103,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {
     file: 'core/build/src/master/links/transfer-admission.js',
-    from: 'sharesLanes === true',
+    from: 'addressees.includesThisBroker && isTopic(message.destination)',
     to: 'false',
   }),
   broken('a refused message waits behind its successor in a strict group', smallQueues, {

@@ -6,8 +6,10 @@ import type { Act } from '../chaos/conductor.ts';
 import { startNetwork } from '../chaos/systems/network.ts';
 import type { NetworkSystem } from '../chaos/systems/network.ts';
 import { testScenario } from '../chaos/testing.ts';
+import { Network } from '../federation/network.ts';
+import { alarmOf, bodiesOf, numbered, send, subscribe, subscribeFor } from '../federation/outage-steps.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased, newestRelease, testedReleases } from '../harness/released-build.ts';
+import { buildReleased, isBefore, newestRelease, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const today = {};
@@ -62,7 +64,7 @@ const orders = [
   ['rome', 'paris'],
 ];
 
-for (const [i, version] of testedReleases.entries()) {
+for (const [i, version] of testedReleases.filter((one) => !isBefore(one, '0.9.0')).entries()) {
   const build = await buildReleased(version);
   // Each release is tested with one order of upgrades, and the orders alternate. In a full run, the newest release is
   // tested with both.
@@ -72,3 +74,49 @@ for (const [i, version] of testedReleases.entries()) {
       async (t) => upgradeInTurn(t, { build }, order),
     );
 }
+
+async function upgrade(network: Network, name: string): Promise<void> {
+  const broker = network.broker(name);
+  const node = broker.nodes[0]!;
+  await broker.kill(node, 'SIGTERM');
+  node.launch = today;
+  broker.revive(node);
+  await broker.settled();
+}
+
+// The hello of 0.8.0 lacks only one ability. Version 0.5.0 stores its backlog in another form.
+const refused = [
+  ['0.8.0', 'paris', 'rome'],
+  ['0.5.0', 'rome', 'paris'],
+] as const;
+
+for (const [version, first, second] of refused.slice(0, isShortRun ? 1 : undefined))
+  t.test(`${first} refuses ${second} while that runs ${version}, and the backlogs of both wait`, async (t) => {
+    const launch = { build: await buildReleased(version) };
+    const network = await Network.start([
+      { name: 'paris', launch },
+      { name: 'rome', launch, links: ['paris'] },
+    ]);
+    t.teardown(async () => network.stop(!t.passing()));
+    await subscribeFor(network, first, `/topic/to-${first}`, [second]);
+    await subscribeFor(network, second, `/topic/to-${second}`, [first]);
+
+    await upgrade(network, first);
+    const { reason, remedy } = await alarmOf(network, first, 'link-down');
+    t.match(reason, 'runs a version before 0.9.0');
+    t.match(remedy, `upgrade broker ${second}`);
+    await until('the old broker to learn the reason', async () =>
+      (await network.links(second)).some(({ lastError }) => lastError?.reason.includes('upgrade the older broker')),
+    );
+    const sent = numbered('m', 50);
+    await send(network.port(first), `/topic/to-${second}`, sent);
+    await send(network.port(second), `/topic/to-${first}`, sent);
+    t.equal(await network.depth(first, `/forward/${second}`), sent.length);
+
+    await upgrade(network, second);
+    const readers = await Promise.all(
+      [first, second].map(async (at) => subscribe(network.port(at), `/topic/to-${at}`)),
+    );
+    await until('both backlogs', () => readers.every((one) => bodiesOf(one).length >= sent.length));
+    t.same(readers.map(bodiesOf), [sent, sent]);
+  });

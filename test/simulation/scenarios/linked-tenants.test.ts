@@ -3,6 +3,7 @@ import type { BrokerNode } from '@lockstep/node';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
+import { helloAbilities } from '../../harness/imitated-branch.ts';
 import { askAdminPort } from '../laws/admin-port.ts';
 import { LawNode, stompPort } from '../laws/law-node.ts';
 import { LawPeer } from '../laws/law-peer.ts';
@@ -95,7 +96,8 @@ class Tenants {
   /** Opens a link in `blog`, whose frames the test writes. */
   async stranger(hello: object): Promise<LawPeer> {
     const peer = await this.connect('hub', 'blog', { host: 'blog', 'lockstep-link': 'hub' });
-    say(peer, { type: 'hello', broker: 'eve', incarnation: 1, link: 'hub', sends: true, takes: true, ...hello });
+    const self = { broker: 'eve', incarnation: 1, link: 'hub' };
+    say(peer, { type: 'hello', ...self, sends: true, takes: true, ...helloAbilities, ...hello });
     return peer;
   }
 

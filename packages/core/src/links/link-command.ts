@@ -36,12 +36,10 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly settled: number;
       readonly refusal: TransferRefusal | null;
       /**
-       * The transfer is a retry, which opens its closed lane again (`ClosedLanes`). Undefined: the sender runs a
-       * version that marks no retries. The field is not written to the log.
+       * The transfer is a retry, which opens its closed lane again (`ClosedLanes`). Undefined: the sender is a
+       * bridge, which marks no retries. The field is not written to the log.
        */
       readonly isRetry?: boolean | undefined;
-      /** The sender understands a `SharedRefusal`. The field is not written to the log. */
-      readonly sharesLanes?: boolean;
       readonly message: M;
     };
 

@@ -160,9 +160,12 @@ export class Bridge<M extends BridgedMessage> {
       case 'taken':
         this.#handleOutcomes(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);
         break;
-      // The bridge never ends a series, and its hello does not announce `locates`.
-      case 'ended':
+      // Another product does not tell which id a message has there.
       case 'locate':
+        out.push({ type: 'toLink', message: { ...message, type: 'located', id: null } });
+        break;
+      // The bridge ends no series, and asks for no ids.
+      case 'ended':
       case 'located':
         break;
     }
@@ -246,7 +249,7 @@ export class Bridge<M extends BridgedMessage> {
         link,
         sends,
         takes: true,
-        closesCredit: true,
+        isBridge: true,
       },
     });
     if (this.#receives) this.#fetchedMessages.begin(out);

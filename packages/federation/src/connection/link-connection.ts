@@ -196,7 +196,7 @@ export class LinkConnection {
       return this.#events.relayed(decodeText(frame.body));
     }
     if (frame.command === 'ERROR') return this.#handleError(frame);
-    // Versions up to 0.4.0 announce all demand in one frame, and parsing such a frame could exhaust the heap.
+    // Parsing a very large announcement could exhaust the heap.
     if (isControl && exceedsWhenParsed(frame.body, this.#demandBytesMax))
       return this.#refuse(faultTexts['too-much-demand'], null);
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;

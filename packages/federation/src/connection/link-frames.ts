@@ -110,8 +110,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   if (attributes !== null) writer.header('lockstep-attributes', toHex(encodeAttributes(attributes)));
   if (home) writer.header('lockstep-home', `${home.broker} ${home.queue}`);
   if (home?.topic) writer.header('lockstep-home-topic', home.topic);
-  // A dead letter's two headers lack the prefix `lockstep-`, so that versions up to 0.2.0 pass them on like a sender's
-  // own headers. A client cannot fake them, because it can't send `dead-letter-reason`.
+  // A client cannot fake these two headers, because it can't send `dead-letter-reason`.
   if (deadLetter) {
     writer.header('dead-letter-reason', deadLetter.reason);
     writer.header('original-destination', deadLetter.originalDestination);
@@ -164,7 +163,6 @@ function readCarried(frame: Frame): ForwardedMessage | null {
   const path = steady.path.read(frame) ?? [];
   const origin = steady.origin.read(frame) ?? '';
   const { headerBlock, deadLetter } = readSendersHeaders(frame);
-  // Older programs do not send it.
   const deliveries = frame.naturalNumber('lockstep-deliveries') ?? 0;
   return {
     destination,

@@ -190,14 +190,25 @@ export function writeControl(message: ControlMessage): string {
   return JSON.stringify(withWireNames(message));
 }
 
+/**
+ * The abilities that every hello states. Brokers of 0.9.0 and 0.10.0 read them, and the hello of an older broker lacks
+ * at least one.
+ */
+const abilities = {
+  locates: true,
+  closesAccounts: true,
+  takesParts: true,
+  knowsCollectors: true,
+  holdsLanes: true,
+  sharesLanes: true,
+};
+
 /** Released brokers know some messages and fields by other names than the code. */
 function withWireNames(message: ControlMessage): unknown {
   if (message.type === 'demand') return { type: 'demand', advert: groupRoutes(message.announcement) };
   if (message.type === 'progress') return { ...message, type: 'begun' };
   if (message.type === 'closeCredit') return { type: 'closeAccounts', accounts: message.creditKeys };
-  if (message.type !== 'hello') return message;
-  const { closesCredit, ...hello } = message;
-  return { ...hello, closesAccounts: closesCredit };
+  return message.type === 'hello' ? { ...message, ...abilities } : message;
 }
 
 /** Reads what `writeControl` wrote. Returns null for any other text. */
@@ -221,12 +232,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         link: readString(fields['link']),
         sends: readBoolean(fields['sends']),
         takes: readBoolean(fields['takes']),
-        ...(fields['locates'] === true ? { locates: true } : {}),
-        ...(fields['closesAccounts'] === true ? { closesCredit: true } : {}),
-        ...(fields['takesParts'] === true ? { takesParts: true } : {}),
-        ...(fields['knowsCollectors'] === true ? { knowsCollectors: true } : {}),
-        ...(fields['holdsLanes'] === true ? { holdsLanes: true } : {}),
-        ...(fields['sharesLanes'] === true ? { sharesLanes: true } : {}),
+        ...(Object.keys(abilities).every((name) => fields[name] === true) ? {} : { isTooOld: true }),
         ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),

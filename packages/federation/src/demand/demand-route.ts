@@ -17,7 +17,7 @@ export function isPresence(destination: string): boolean {
   return destination === presenceDestination || plainName(destination) === markablePresence;
 }
 
-/** A broker's demand for a destination, as it is announced. Versions up to 0.5.0 do not pass `except` on. */
+/** A broker's demand for a destination, as it is announced. */
 export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
    * Only in a general route: the filters of the links that the route has passed. All durable demand of the broker that
@@ -35,7 +35,7 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
    * (`LinkPort.foundedAs`). Absent: it is unknown, or a broker of version 0.6.0 or older is on the way.
    */
   readonly founded?: number;
-  /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */
+  /** Absent: no consumer asks to be exclusive. */
   readonly exclusive?: ExclusiveClaim;
 }
 

@@ -33,7 +33,7 @@ export interface NetworkDemandOptions {
 
 /** The fields of `LinkHello` that decide which routes a neighbour gets. */
 interface PeerAbilities {
-  readonly knowsCollectors?: boolean;
+  readonly isBridge?: boolean;
   readonly networkTtl?: number;
 }
 
@@ -42,8 +42,8 @@ interface Neighbour {
   readonly filter: LinkFilter;
   /** null: the neighbour gets no announcements. */
   readonly announcements: Announcements | null;
-  /** See `LinkHello.knowsCollectors`. */
-  readonly knowsCollectors: boolean;
+  /** A bridge is not told of collecting queues, because it would fetch a second copy of each message. */
+  readonly isBridge: boolean;
   /** The most hops of a route that the neighbour gets: the lower `networkTtl` of the two brokers. */
   readonly hopsMax: number;
 }
@@ -236,13 +236,13 @@ export class NetworkDemand {
     peer: string,
     filter: LinkFilter,
     announces: boolean = true,
-    { knowsCollectors = false, networkTtl = Infinity }: PeerAbilities = { knowsCollectors: true },
+    { isBridge = false, networkTtl = Infinity }: PeerAbilities = {},
   ): void {
     this.closeLink(link);
     if (!this.#localRoutes.has(presenceIn(filter.host))) this.#setPresence(presenceIn(filter.host));
     const announcements = announces ? new Announcements(filter.host) : null;
     const hopsMax = Math.min(networkTtl, this.options.networkTtl);
-    const neighbour = { peer, filter, announcements, knowsCollectors, hopsMax };
+    const neighbour = { peer, filter, announcements, isBridge, hopsMax };
     this.#neighbours.set(link, neighbour);
     if (hopsMax > 1) this.#relayedTo.set(link, neighbour);
     if (announcements === null) return;
@@ -345,8 +345,7 @@ export class NetworkDemand {
 
   /**
    * A route to that broker for any topic of the virtual host. The demand for temporary destinations stands in for the
-   * general route, which comes in the last part of an announcement. The stand-in is also needed behind a broker of
-   * version 0.4.0, which keeps only one general route for all hosts and may never pass on that of this host.
+   * general route, which comes in the last part of an announcement.
    */
   findAnyRoute(host: string, broker: string): FoundRoute | undefined {
     return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
@@ -512,7 +511,7 @@ export class NetworkDemand {
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */
   #routeFor(
-    { peer, filter, knowsCollectors, hopsMax }: Neighbour,
+    { peer, filter, isBridge, hopsMax }: Neighbour,
     broker: string,
     destination: string,
   ): DemandRoute | undefined {
@@ -522,7 +521,7 @@ export class NetworkDemand {
       ? this.#localRoutes.get(destination)
       : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
-    if (!isAnnounced(destination, filter) || (isCollecting(route) && !knowsCollectors)) return undefined;
+    if (!isAnnounced(destination, filter) || (isCollecting(route) && isBridge)) return undefined;
     if (!isLocal) return route.path.length < hopsMax ? this.#forwardRoute(route, best?.link) : undefined;
     if (!isPresence(destination)) return route;
     if (!this.isComplete) return undefined;

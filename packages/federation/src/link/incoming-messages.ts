@@ -75,7 +75,7 @@ export class IncomingMessages<M> {
   /** Returns false if the remote broker has not begun this series. */
   receiveTransfer(
     { series, number, settled, creditKey, isRetry: isMarked = false, message }: HandOver<M>,
-    { holdsLanes = false, sharesLanes = false }: LinkHello,
+    { isBridge }: LinkHello,
     nowMs: number,
     out: LinkAction<M>[],
   ): boolean {
@@ -84,10 +84,10 @@ export class IncomingMessages<M> {
     if (!this.#isWaiting) this.#lastProgressMs = nowMs;
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
-    const isRetry = holdsLanes ? isMarked : undefined;
+    const isRetry = isBridge === true ? undefined : isMarked;
     out.push({
       type: 'propose',
-      command: { type: 'takeOver', series, number, settled, refusal, isRetry, sharesLanes, message },
+      command: { type: 'takeOver', series, number, settled, refusal, isRetry, message },
     });
     return true;
   }
@@ -97,12 +97,12 @@ export class IncomingMessages<M> {
     if (creditKey !== null) this.#granted.countReceived(creditKey);
   }
 
-  /** Grants credit for these destinations and patterns. `closesCredit`: see `LinkHello`. */
-  grantCredit(available: Iterable<AvailableCredit>, closesCredit: boolean, out: LinkAction<M>[]): void {
+  /** Grants credit for these destinations and patterns. */
+  grantCredit(available: Iterable<AvailableCredit>, out: LinkAction<M>[]): void {
     const limits: [string, number][] = [];
     const creditKeys: string[] = [];
     for (const credit of available) {
-      if (closesCredit && credit.isEnded === true) {
+      if (credit.isEnded === true) {
         if (this.#granted.close(credit.creditKey)) creditKeys.push(credit.creditKey);
         continue;
       }

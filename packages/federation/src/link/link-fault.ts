@@ -9,6 +9,8 @@ import type { LinkAction, LinkMessage } from './messages.ts';
 export type LinkFault =
   /** The remote broker has this broker's id. */
   | 'same-id'
+  /** The remote broker runs a version before 0.9.0. */
+  | 'too-old'
   /** Another link is connected to a different broker with the same id. */
   | 'twin'
   /**
@@ -37,6 +39,8 @@ export type LinkFault =
 
 export const faultTexts: Readonly<Record<LinkFault, string>> = {
   'same-id': 'the remote broker has the same id as this broker: give each logical broker its own id (`broker`)',
+  'too-old':
+    'one broker of the link runs a version before 0.9.0, to which the other one does not link: upgrade the older broker',
   twin: 'another link is connected to a different broker with the same id: give each logical broker its own id (`broker`)',
   outdated:
     'the clock of this broker was behind when it was restored or set up again, or ahead before that, or another cluster has run under its id: its links start again',

@@ -275,16 +275,8 @@ export class Link<M> implements LinkCapacity {
     assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    const abilities = {
-      locates: true,
-      closesCredit: true,
-      takesParts: true,
-      knowsCollectors: true,
-      holdsLanes: true,
-      sharesLanes: true,
-    };
     const { networkTtl } = this.#demand.options;
-    const hello = { type: 'hello', ...self, link: name, sends, takes, networkTtl, ...abilities } as const;
+    const hello = { type: 'hello', ...self, link: name, sends, takes, networkTtl } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
@@ -358,11 +350,9 @@ export class Link<M> implements LinkCapacity {
     return this.#options.takes && this.#peer?.sends === true;
   }
 
-  /**
-   * An older remote broker takes no announcements in parts. It would mistake incomplete demand for all of the demand.
-   */
+  /** A bridge would mistake incomplete demand for all of the demand. */
   get #mayAnnounce(): boolean {
-    return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.takesParts === true);
+    return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.isBridge !== true);
   }
 
   get #hasPendingDemand(): boolean {
@@ -373,16 +363,12 @@ export class Link<M> implements LinkCapacity {
   #announceDemand(nowMs: number, out: LinkAction<M>[]): void {
     if (!this.#announcesDemand) return;
     if (this.#hasPendingDemand && nowMs >= this.#nextAnnouncementMs) this.#sendAnnouncement(nowMs, out);
-    this.#incoming.grantCredit(
-      this.#store.availableCredit(!this.#hasGrantedAll),
-      this.#peer?.closesCredit === true,
-      out,
-    );
+    this.#incoming.grantCredit(this.#store.availableCredit(!this.#hasGrantedAll), out);
     this.#hasGrantedAll = true;
   }
 
   #sendAnnouncement(nowMs: number, out: LinkAction<M>[]): void {
-    const routesMax = this.#peer?.takesParts === true ? this.#options.announcedRoutesMax : Infinity;
+    const routesMax = this.#peer?.isBridge === true ? Infinity : this.#options.announcedRoutesMax;
     const announcement = this.#demand.nextAnnouncement(this.name, routesMax);
     this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
     if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
@@ -392,8 +378,9 @@ export class Link<M> implements LinkCapacity {
     if (isHostedId(hello.broker)) return this.#fail('protocol', nowMs, out);
     if (hello.broker === this.#options.self.broker) return this.#fail('same-id', nowMs, out);
     if (this.#store.isTwin(hello)) return this.#fail('twin', nowMs, out);
-    this.#peer = hello;
     this.#lastPeer = hello.broker;
+    if (hello.isTooOld === true) return this.#fail('too-old', nowMs, out);
+    this.#peer = hello;
     this.#state = 'open';
     this.#downSinceMs = null;
     this.#upSinceMs = nowMs;

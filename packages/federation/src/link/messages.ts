@@ -20,37 +20,23 @@ export interface LinkHello {
   readonly sends: boolean;
   /** This side accepts messages, and announces its demand. */
   readonly takes: boolean;
-  /** This side answers `locate`. Absent: it runs an older program, or is not Lockstep. */
-  readonly locates?: boolean;
-  /** This side understands `closeCredit`. Absent: it runs an older program. */
-  readonly closesCredit?: boolean;
-  /** This side understands `DemandAnnouncement.isLastPart`. Absent: it runs an older program, or is not Lockstep. */
-  readonly takesParts?: boolean;
+  /** This side runs a version before 0.9.0, and is refused. Only the reader of the wire sets it. */
+  readonly isTooOld?: true;
   /**
-   * This side understands `LocalDemand.collects`. Absent: it runs an older program, or is not Lockstep. It is then not
-   * told of such demand, because it would send a second copy of each message.
+   * This side is the bridge to another product. It gets the demand in one announcement, without that of collecting
+   * queues, and marks no retries. The field is never on the wire.
    */
-  readonly knowsCollectors?: boolean;
-  /**
-   * This side pauses only the lanes that are refused, and marks their retries. Absent: it runs an older program, or is
-   * not Lockstep.
-   */
-  readonly holdsLanes?: boolean;
-  /** This side understands `shared` in `taken`. Absent: it runs an older program, or is not Lockstep. */
-  readonly sharesLanes?: boolean;
-  /**
-   * This side drops routes with more hops, so the other side need not announce them. Absent: it runs an older program,
-   * or is not Lockstep.
-   */
+  readonly isBridge?: true;
+  /** This side drops routes with more hops, so the other side need not announce them. Absent for a bridge. */
   readonly networkTtl?: number;
   /**
    * The claims that the other side's exclusive consumers had when the link last broke. A new master there does not know
    * them.
    */
   readonly formerClaims?: FormerClaims;
-  /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */
+  /** The filter of a duplex link, from the connecting side. Absent: everything passes. */
   readonly filter?: LinkFilterOptions;
-  /** The limits of a duplex link, from the connecting side. Absent: it has none, or runs an older program. */
+  /** The limits of a duplex link, from the connecting side. Absent: it has none. */
   readonly bytesPerSecondMax?: number;
   readonly messageBytesMax?: number;
 }
@@ -69,13 +55,13 @@ export type LinkMessage<M> =
    */
   | { readonly type: 'grant'; readonly limits: readonly (readonly [creditKey: string, limit: number])[] }
   /**
-   * From the receiver, if the sender's hello has `closesCredit`: nobody wants these destinations or patterns any more.
-   * Both sides forget their credit, and a later grant counts from 0.
+   * From the receiver: nobody wants these destinations or patterns any more. Both sides forget their credit, and a
+   * later grant counts from 0.
    */
   | { readonly type: 'closeCredit'; readonly creditKeys: readonly string[] }
   /**
    * From the sender: continues this series. `laterIncarnation`: the sender knows this incarnation of the receiver,
-   * which is above the one in its hello. Versions up to 0.4.0 ignore it.
+   * which is above the one in its hello.
    */
   | { readonly type: 'begin'; readonly series: SeriesId; readonly laterIncarnation?: number }
   /**
@@ -102,7 +88,7 @@ export type LinkMessage<M> =
       readonly type: 'taken';
       readonly upTo: number;
       readonly refused: readonly RefusedNumber[];
-      /** Only if the sender's hello has `sharesLanes`. Absent: each refusal holds only its own destination. */
+      /** Absent: each refusal holds only its own destination. */
       readonly shared?: readonly SharedRefusal[];
     }
   /** From the sender: takes back the messages that the receiver has not stored. */
@@ -113,7 +99,7 @@ export type LinkMessage<M> =
    */
   | { readonly type: 'ended'; readonly series: SeriesId; readonly progress: SeriesProgress }
   /**
-   * From the sender, if the receiver's hello has `locates`: asks which id the message with that number has there, for
+   * From the sender: asks which id the message with that number has there, for
    * operators. `MessageLocator` in `node` asks and replies, not the `Link`.
    */
   | { readonly type: 'locate'; readonly series: SeriesId; readonly number: number }

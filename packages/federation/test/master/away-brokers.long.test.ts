@@ -20,7 +20,6 @@ function subscribeDurably(site: Site, session: string, destination: string): voi
 /** Two brokers of which `b` has a durable subscription and can't be reached. */
 function netWithLostBroker(): Net {
   const net = new Net('a', 'b', 'c');
-  net.at('a').featureLevel = 7;
   net.link('b', 'a');
   net.link('c', 'a');
   subscribeDurably(net.at('b'), 's', '/topic/t');
@@ -65,7 +64,6 @@ t.test('messages for a broker that is away are shown and can be deleted, in each
 
 t.test('messages in transfer to a broker that is away are deleted as well, once its link is released', (t) => {
   const net = new Net('a', 'b');
-  net.at('a').featureLevel = 7;
   net.link('b', 'a');
   const [a, b] = [net.at('a'), net.at('b')];
   subscribeDurably(b, 's', '/topic/t');

@@ -48,25 +48,22 @@ t.test('a long, fast line carries more with each round trip', (t) => {
   t.end();
 });
 
-t.test('credit ends with the demand, unless the other broker runs version 0.2.0', (t) => {
-  for (const closesCredit of [true, false]) {
-    const net = new Net('a', 'b');
-    net.tamper = (_, said) => [said.type === 'hello' ? { ...said, closesCredit } : said];
-    net.link('a', 'b');
-    net.run();
-    const [a, b] = [net.at('a'), net.at('b')];
-    b.subscribe('first', queue, 50);
-    for (let i = 0; i < 3; i++) a.publish(queue, 'm');
-    net.run();
-    b.end('first');
-    net.run();
-    b.subscribe('second', queue, 2);
-    net.run();
-    t.equal(a.links!.remoteDemand(queue)[0]!.room === 2, closesCredit);
-    for (let i = 0; i < 200; i++) a.publish(queue, 'm');
-    net.run();
-    t.equal(b.given.length, 203);
-  }
+t.test('credit ends with the demand', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  net.run();
+  const [a, b] = [net.at('a'), net.at('b')];
+  b.subscribe('first', queue, 50);
+  for (let i = 0; i < 3; i++) a.publish(queue, 'm');
+  net.run();
+  b.end('first');
+  net.run();
+  b.subscribe('second', queue, 2);
+  net.run();
+  t.equal(a.links!.remoteDemand(queue)[0]!.room, 2);
+  for (let i = 0; i < 200; i++) a.publish(queue, 'm');
+  net.run();
+  t.equal(b.given.length, 203);
   t.end();
 });
 

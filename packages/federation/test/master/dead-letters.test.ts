@@ -21,7 +21,6 @@ const kinds: Readonly<Record<string, (site: Site, session: string) => void>> = {
 /** A chain in which `a` and `c` have the queue, and `a` has a dead letter of it. */
 function createDeadLetter(queue: string): Net {
   const net = new Net('a', 'b', 'c');
-  for (const site of net.sites.values()) site.featureLevel = 5;
   net.link('a', 'b');
   net.link('b', 'c');
   const a = net.at('a');
@@ -91,12 +90,11 @@ t.test('a dead letter whose subscription has ended meanwhile stays, and is descr
   t.end();
 });
 
-t.test('below feature level 5, and with an invalid home, a dead letter keeps only its topic', (t) => {
-  const homes = [null, { topic: '/topic/t,/queue/other' }, { queue: '/topic/t' }, { broker: 'a b' }];
+t.test('with an invalid home, a dead letter keeps only its topic', (t) => {
+  const homes = [{ topic: '/topic/t,/queue/other' }, { queue: '/topic/t' }, { broker: 'a b' }];
   for (const change of homes) {
     const net = createDeadLetter('/dsub/s');
     const b = net.at('b');
-    if (change === null) b.featureLevel = 4;
     net.tamper = (_, said) =>
       said.type === 'handOver'
         ? [{ ...said, message: { ...said.message, home: { ...said.message.home!, ...change } } }]

@@ -71,13 +71,6 @@ t.test('an expired dead letter from version 0.2.0 does not expire again', (t) =>
   t.end();
 });
 
-t.test('below feature level 3 a dead letter arrives without its reason, in a command that all members know', (t) => {
-  const net = expireAndFetch((net) => (net.at('b').featureLevel = 2));
-  t.same(net.at('b').given, ['hoarder late']);
-  t.equal(net.at('b').last?.message.deadLetter, null);
-  t.end();
-});
-
 t.test('a message that a consumer has had arrives as redelivered', (t) => {
   for (const persistence of ['yes', 'no'] as const) {
     const net = new Net('a', 'b');

@@ -12,16 +12,15 @@ const only = (topics: string): { filter: LinkFilter } => ({
 });
 
 /** `b` has a durable subscription to all topics. `link` adds the links. */
-function start(names: string, link: (net: Net) => void, level = 7): [net: Net, a: Site, b: Site] {
+function start(names: string, link: (net: Net) => void): [net: Net, a: Site, b: Site] {
   const net = new Net(...names.split(''));
-  for (const site of net.sites.values()) site.featureLevel = level;
   link(net);
   net.at('b').subscribeDurably('s', '/topic/>', 's');
   net.run();
   return [net, net.at('a'), net.at('b')];
 }
 
-const startPair = (level = 7): ReturnType<typeof start> => start('ab', (net) => net.link('a', 'b'), level);
+const startPair = (): ReturnType<typeof start> => start('ab', (net) => net.link('a', 'b'));
 
 function cut(net: Net, link: string): void {
   net.down.add(link);
@@ -143,7 +142,7 @@ for (const isOld of [false, true])
       const [net, a, b] = start('abc', (one) => {
         one.link('a', 'c');
         for (const name of 'ac') one.link(name, 'b', withoutPrivate);
-        // Version 0.5.0 announces no filters.
+        // A route has no filters if it has passed a broker of 0.5.0, to which 0.10.0 still links.
         one.tamper = ({ name }, said) => [
           isOld && name === 'b' && said.type === 'demand'
             ? (JSON.parse(
@@ -262,7 +261,6 @@ function addFilter(net: Net, link: string): void {
 /** `b` has a durable subscription to a private topic, which all `links` admit so far. */
 function startPrivate(links: string): ReturnType<typeof start> {
   const net = new Net(...'abcd'.split(''));
-  for (const site of net.sites.values()) site.featureLevel = 7;
   for (const name of links.split(' ')) net.link(name[0]!, name[2]!, { name });
   net.at('b').subscribeDurably('s', '/topic/private.x', 's');
   net.run();
@@ -336,39 +334,6 @@ t.test('a released message is marked, because the other broker may have delivere
   a.subscribe('q', '/queue/q');
   net.run();
   t.same([a.given, [...a.redelivered]], [['q 1'], [0]]);
-});
-
-t.test('a backlog of an earlier level is sent as before, and gets accounts and filters with level 7', async (t) => {
-  const [net, a, b] = start('ab', (one) => one.link('a', 'b', withoutPrivate), 6);
-  a.publish('/topic/t', '1');
-  net.run();
-  cut(net, 'a-b');
-  for (const topic of ['private.x', 't']) a.publish(`/topic/${topic}`, '2');
-  net.run();
-  const snapshot = Array.from(a.broker.replica.snapshot(), (chunk) => new TextDecoder().decode(chunk)).join('');
-  t.notMatch(snapshot, queue, 'older members can read the snapshot');
-  a.replace();
-  net.run();
-  t.same([bodiesAt(b), depthAt(a), a.links!.discardBacklog('b')], ['1', 2, false]);
-  a.featureLevel = 7;
-  mend(net);
-  t.same([bodiesAt(b), imbalancesAt(a), a.records.size], ['1 2', [], 0]);
-  t.match(a.broker.status.accountOf(queue), { entered: 2, left: { dropped: 1, forwarded: 1 } });
-});
-
-t.test('messages of an earlier level expire by their records, also under the next master', async (t) => {
-  const [net, a] = startPair(6);
-  cut(net, 'a-b');
-  for (const afterMs of [100, 2000]) a.publish('/topic/t', 'brief', { expiresAtMs: net.nowMs + afterMs });
-  a.publish('/topic/t', 'lasting');
-  net.run();
-  t.equal(depthAt(a), 3);
-  a.featureLevel = 7;
-  net.run();
-  t.equal(depthAt(a), 2);
-  a.replace();
-  net.run(2000);
-  t.match(a.broker.status.accountOf(queue), { entered: 3, left: { expired: 2 } });
 });
 
 t.test('a neighbour cannot put a message into a forward queue by its name', async (t) => {

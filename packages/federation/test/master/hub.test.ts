@@ -10,7 +10,6 @@ function star(): { net: Net; toLyon: string[] } {
     net.at(branch).networkTtl = 1;
     net.link(branch, 'hub');
   }
-  for (const site of net.sites.values()) site.featureLevel = 8;
   const toLyon: string[] = [];
   const hub = net.at('hub');
   const send = hub.send.bind(hub);
@@ -100,7 +99,7 @@ t.test('a new master announces its general route only after the interests that i
     for (const { broker, set } of message.type === 'demand' ? message.announcement.brokers : [])
       announced.push(...set.map(({ destination }) => `${broker} ${destination || 'general route'}`));
   };
-  const hello = { broker: 'nice', incarnation: 1, link: 'nice-hub', sends: true, takes: true, takesParts: true };
+  const hello = { broker: 'nice', incarnation: 1, link: 'nice-hub', sends: true, takes: true };
   hub.links.notify('nice-hub', { type: 'connected' });
   hub.links.notify('nice-hub', { type: 'received', message: { type: 'hello', ...hello } });
   // The change of the hub's own demand waits for the next announcement, and Lyon's interest is marked after it.

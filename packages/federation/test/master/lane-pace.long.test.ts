@@ -22,7 +22,6 @@ function startBacklog({ topics, maxMessages, delayMs, backlog }: Situation) {
   const counts = { sent: 0, transfers: 0, done: 0 };
   net.link('branch', 'hub', { refusalPause: { ms: 1000, msMax: 60_000 }, inFlightMax: 4000 });
   for (const site of net.sites.values()) {
-    site.featureLevel = 8;
     Object.assign(site.options, { checksInvariants: false });
     site.replace();
   }

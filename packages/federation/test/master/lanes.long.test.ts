@@ -22,7 +22,6 @@ function star(): Record<'hub' | 'nice' | 'metz' | 'lyon', Site> & { net: Net } {
   const net = new Net('hub', 'nice', 'metz', 'lyon');
   net.link('nice', 'hub', { refusalPause: { ms: 1000, msMax: 60_000 } });
   for (const name of ['metz', 'lyon']) net.link(name, 'hub');
-  for (const site of net.sites.values()) site.featureLevel = 8;
   return { net, hub: net.at('hub'), nice: net.at('nice'), metz: net.at('metz'), lyon: net.at('lyon') };
 }
 
@@ -45,9 +44,9 @@ function collect(site: Site, topic: string, maxMessages: number): void {
   site.net.run();
 }
 
-/** Gives each topic a lane of its own, as with version 0.8.0. Call it before the links connect. */
+/** Gives each topic a lane of its own at the sender, as many small queues would. */
 function withoutSharedLanes(net: Net): void {
-  net.tamper = (_, said) => [said.type === 'hello' ? { ...said, sharesLanes: false } : said];
+  net.tamper = (_, said) => [said.type === 'taken' ? { ...said, shared: [] } : said];
 }
 
 t.test('the topics of a full queue share one lane, and those of a wider queue with room pass', (t) => {
@@ -88,31 +87,28 @@ t.test('a message that exceeds the limit of an empty queue holds up only its own
   t.end();
 });
 
-for (const hubIs of ['new', 'older'])
-  t.test(`a slow branch behind a full queue of a hub holds up nobody else: the hub is ${hubIs}`, (t) => {
-    const { net, hub, nice, metz, lyon } = star();
-    if (hubIs === 'older')
-      net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false, sharesLanes: false } : said];
-    hub.policies.set('/forward/lyon', { maxMessages: 200, whenFull: 'drop-oldest' });
-    for (const site of [hub, metz]) site.subscribeDurably('s', '/topic/alerts', 'd');
-    lyon.subscribeDurably('s', '/topic/alerts,/topic/prices', 'd');
-    net.run();
-    net.lines.set('lyon-hub', { delayMs: 20, bytesPerSecond: 100_000 });
-    for (const body of numbered('p', 200)) hub.publish('/topic/prices', body.padEnd(2000));
-    net.run(50);
-    for (const body of numbered('a', 30)) {
-      nice.publish('/topic/alerts', body);
-      net.run(10);
-    }
-    t.same(
-      [hub, metz, lyon].map((site) => bodiesOf(site, 'a')),
-      [numbered('a', 30), numbered('a', 30), []],
-    );
-    t.match(nice.links!.refusals, { length: 1, 0: { destination: '/topic/alerts', broker: 'hub', addressee: 'lyon' } });
-    runUntilGiven(lyon, 230);
-    t.same([bodiesOf(lyon, 'a'), bodiesOf(lyon, 'p').length, nice.links!.refusals], [numbered('a', 30), 200, []]);
-    t.end();
-  });
+t.test('a slow branch behind a full queue of a hub holds up nobody else', (t) => {
+  const { net, hub, nice, metz, lyon } = star();
+  hub.policies.set('/forward/lyon', { maxMessages: 200, whenFull: 'drop-oldest' });
+  for (const site of [hub, metz]) site.subscribeDurably('s', '/topic/alerts', 'd');
+  lyon.subscribeDurably('s', '/topic/alerts,/topic/prices', 'd');
+  net.run();
+  net.lines.set('lyon-hub', { delayMs: 20, bytesPerSecond: 100_000 });
+  for (const body of numbered('p', 200)) hub.publish('/topic/prices', body.padEnd(2000));
+  net.run(50);
+  for (const body of numbered('a', 30)) {
+    nice.publish('/topic/alerts', body);
+    net.run(10);
+  }
+  t.same(
+    [hub, metz, lyon].map((site) => bodiesOf(site, 'a')),
+    [numbered('a', 30), numbered('a', 30), []],
+  );
+  t.match(nice.links!.refusals, { length: 1, 0: { destination: '/topic/alerts', broker: 'hub', addressee: 'lyon' } });
+  runUntilGiven(lyon, 230);
+  t.same([bodiesOf(lyon, 'a'), bodiesOf(lyon, 'p').length, nice.links!.refusals], [numbered('a', 30), 200, []]);
+  t.end();
+});
 
 t.test('a full subscription at the hub does not keep its topic from a branch', (t) => {
   const { net, hub, nice, metz } = star();

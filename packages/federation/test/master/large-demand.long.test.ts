@@ -2,7 +2,7 @@
 import t from 'tap';
 
 import { NetworkDemand } from '../../src/demand/network-demand.ts';
-import { isPresence, LinkFilter, passAll, presenceDestination } from '../../src/index.ts';
+import { passAll, presenceDestination } from '../../src/index.ts';
 import { InterestSynchronizer } from '../../src/routing/interest-synchronizer.ts';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
@@ -12,15 +12,15 @@ const namesOf = (kind: string, count: number): string[] => Array.from({ length: 
 const demandOf = (broker: string): NetworkDemand =>
   new NetworkDemand({ broker, incarnation: 1, mastership: 1, networkTtl: 8 });
 
-for (const takesParts of [true, false])
-  t.test(`all queues flow to a branch whose neighbour ${takesParts ? 'takes' : 'does not take'} parts`, async (t) => {
+for (const isBridge of [false, true])
+  t.test(`all queues flow to a branch whose neighbour ${isBridge ? 'is a bridge' : 'takes parts'}`, async (t) => {
     const net = new Net('hub', 'branch');
     const queues = namesOf('queue', 30);
     const parts: string[][] = [];
     net.tamper = ({ name }, said) => {
       if (name === 'branch' && said.type === 'demand')
         parts.push(said.announcement.brokers[0]!.set.map(({ destination }) => destination));
-      return [said.type === 'hello' ? { ...said, takesParts } : said];
+      return [said.type === 'hello' && isBridge ? { ...said, isBridge } : said];
     };
     net.link('branch', 'hub', { announcedRoutesMax: 10, announceEveryMs: 20 });
     net.run();
@@ -37,7 +37,7 @@ for (const takesParts of [true, false])
       parts.map(({ length }) => length),
       // The second part has only 8 routes. The hub's own two routes count towards its limit of 10, but are not
       // announced back to the hub.
-      takesParts ? [10, 8, 10, 4] : [32],
+      isBridge ? [32] : [10, 8, 10, 4],
     );
     t.ok(parts.at(-1)!.includes(presenceDestination), 'the general route comes last');
     t.equal(net.at('branch').given.length, queues.length);
@@ -152,7 +152,6 @@ t.test('a request gets its reply while a hub passes on the demand of several bra
 t.test('a broker whose backlog is discarded during its announcement keeps all its subscriptions', async (t) => {
   const net = new Net('a', 'b');
   const [a, topics] = [net.at('a'), namesOf('topic', 10)];
-  a.featureLevel = 7;
   net.link('b', 'a', { announceEveryMs: 100 });
   for (const [i, topic] of topics.entries()) net.at('b').subscribeDurably(`s${i}`, topic, `s${i}`);
   net.run(300);
@@ -297,33 +296,4 @@ t.test('messages wait for no demand of queues, and transient ones wait for that 
   t.equal(countAfter('waits'), 1);
   net.run(2000);
   t.equal(b.given.length, 2);
-});
-
-t.test('topic messages reach a broker whose general route a hub of version 0.4.0 keeps back', async (t) => {
-  const net = new Net('far', 'a', 'old', 'b');
-  const filter = new LinkFilter({ include: [], exclude: [] }, 'shop');
-  for (const [from, to] of [
-    ['far', 'a'],
-    ['a', 'old'],
-    ['old', 'b'],
-  ] as const)
-    net.link(from, to, { filter });
-  // `old` imitates version 0.4.0, and passes on no general route to `b`. That version does so if its only general route
-  // to `b` leads through `a`, in another host.
-  net.tamper = ({ name }, said) => {
-    if (name !== 'old' || said.type !== 'demand') return [said];
-    const brokers = said.announcement.brokers.map((one) => ({
-      ...one,
-      set: one.set.filter(({ destination }) => one.broker !== 'b' || !isPresence(destination)),
-    }));
-    return [{ ...said, announcement: { ...said.announcement, brokers } }];
-  };
-  net.at('b').subscribeDurably('reader', '/topic@shop/news', 'n');
-  net.run(100);
-  for (const name of ['a', 'far']) {
-    net.at(name).publish('/topic@shop/news', name);
-    net.run(20);
-    t.same(net.at(name).links!.awayBacklogs, []);
-  }
-  t.same(net.at('b').given, ['reader a', 'reader far']);
 });

@@ -28,13 +28,14 @@ t.test('the messages of a queue reach a consumer at another broker once and in o
   net.link('a', 'c');
   net.at('b').subscribe('c', '/queue/q');
   net.run();
+  const entries = net.at('c').log.commands.length;
   for (const body of bodies) net.at('a').publish('/queue/q', body);
   net.run();
   t.same(
     net.at('b').given,
     bodies.map((body) => `c ${body}`),
   );
-  t.equal(net.at('c').log.commands.length < 12, true, 'a broker without demand gets no messages');
+  t.equal(net.at('c').log.commands.length, entries, 'a broker without demand gets no messages');
   assertEmpty(t, net);
 });
 

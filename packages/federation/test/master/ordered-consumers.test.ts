@@ -152,7 +152,6 @@ t.test('an exclusive consumer keeps the queue through a fail-over, and loses it 
 t.test('a group waits for its busy consumer behind a link that has credit for another selector', (t) => {
   const net = chain('a', 'b', 'c');
   const b = net.at('b');
-  for (const site of net.sites.values()) site.featureLevel = 8;
   net.at('c').subscribe('choosy', '/queue/>', 10, { selector: "n = 'other'" });
   join(net, 'b', 'hoarder', 1);
   send(net, 'a', '1', 'g');

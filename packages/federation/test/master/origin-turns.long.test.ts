@@ -20,7 +20,6 @@ function star(bytesPerSecond: number, ...more: readonly string[]): Net {
   const net = new Net('hub', 'nice', 'metz', 'lyon', ...more);
   for (const name of ['nice', 'metz', 'lyon']) net.link(name, 'hub');
   for (const name of more) net.link(name, 'lyon');
-  for (const site of net.sites.values()) site.featureLevel = 8;
   for (const name of ['lyon', ...more]) net.at(name).subscribeDurably('s', '/topic/>', 'd');
   net.run();
   net.lines.set('lyon-hub', { delayMs: 20, bytesPerSecond });

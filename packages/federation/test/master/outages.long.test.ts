@@ -13,7 +13,6 @@ function network(pairs: string, limits: Partial<BrokerOptions> = {}, host = '/')
   const filter = new LinkFilter({ include: [], exclude: [] }, host);
   for (const [from, to] of pairs.split(' ')) net.link(from!, to!, { filter });
   for (const site of net.sites.values()) {
-    site.featureLevel = 8;
     Object.assign(site.options, limits);
     startEmpty(site);
   }
@@ -463,9 +462,9 @@ t.test('a broker keeps its own copies from another collector, until it ceases to
   t.end();
 });
 
-t.test('an older broker learns nothing of a collecting queue', (t) => {
+t.test('a bridge learns nothing of a collecting queue', (t) => {
   const net = network('ab');
-  net.tamper = (_, message) => [message.type === 'hello' ? { ...message, knowsCollectors: false } : message];
+  net.tamper = (_, message) => [message.type === 'hello' ? { ...message, isBridge: true } : message];
   net.break('a-b', null);
   collect(net.at('b'), ['/topic/t']);
   net.at('b').subscribe('c', '/queue/q');

@@ -10,14 +10,11 @@ const mine: MessageFilter = { matches: ({ body }) => new TextDecoder().decode(bo
 const depthOf = (site: Site, queue: string): number => site.broker.status.describeQueue(queue).depth;
 
 /** The worker's broker is two links away from the producer's. */
-function chain(featureLevel = 7): [Net, Site, Site] {
+function chain(): [Net, Site, Site] {
   const net = new Net('hub', 'relay', 'branch');
   net.link('hub', 'relay');
   net.link('relay', 'branch');
-  for (const site of net.sites.values()) {
-    site.featureLevel = featureLevel;
-    site.filters.set('mine', mine);
-  }
+  for (const site of net.sites.values()) site.filters.set('mine', mine);
   net.run();
   return [net, net.at('hub'), net.at('branch')];
 }
@@ -26,22 +23,21 @@ function publishMany(site: Site, queue: string, body: string, count: number): vo
   for (let i = 0; i < count; i++) site.publish(queue, body);
 }
 
-for (const featureLevel of [6, 7])
-  t.test(`jobs for others use none of the credit of a pattern, at feature level ${featureLevel}`, async (t) => {
-    const [net, hub, branch] = chain(featureLevel);
-    branch.subscribe('worker', '/queue/jobs.>', 1, { selector: 'mine' });
-    net.run();
-    publishMany(branch, '/queue/jobs.a', 'other', 150);
-    for (const queue of ['/queue/jobs.a', '/queue/jobs.b']) {
-      publishMany(hub, queue, 'other', 150);
-      publishMany(hub, queue, 'mine', 150);
-      net.run(1000);
-    }
-    publishMany(hub, '/queue/jobs.c', 'mine', 150);
+t.test('jobs for others use none of the credit of a pattern', async (t) => {
+  const [net, hub, branch] = chain();
+  branch.subscribe('worker', '/queue/jobs.>', 1, { selector: 'mine' });
+  net.run();
+  publishMany(branch, '/queue/jobs.a', 'other', 150);
+  for (const queue of ['/queue/jobs.a', '/queue/jobs.b']) {
+    publishMany(hub, queue, 'other', 150);
+    publishMany(hub, queue, 'mine', 150);
     net.run(1000);
-    t.equal(branch.given.length, 450);
-    t.equal(depthOf(hub, '/queue/jobs.b'), featureLevel === 7 ? 150 : 0, 'they stay if the selector is known');
-  });
+  }
+  publishMany(hub, '/queue/jobs.c', 'mine', 150);
+  net.run(1000);
+  t.equal(branch.given.length, 450);
+  t.equal(depthOf(hub, '/queue/jobs.b'), 150);
+});
 
 t.test('a pattern asks for all messages while one of its subscribers has no selector', async (t) => {
   const [net, hub, branch] = chain();

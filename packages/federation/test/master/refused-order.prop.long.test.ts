@@ -27,14 +27,11 @@ const destinations = ['/topic/t', '/topic/u', '/queue/q'];
  * The hub and two branches want the topics, and only the queue of one branch is small. The hub's own queue is small
  * too.
  */
-function startNetwork(inFlightMax: number, isOlder: boolean): Net {
+function startNetwork(inFlightMax: number): Net {
   const net = new Net('sender', 'hub', 'branch', 'other');
-  if (isOlder)
-    net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false, sharesLanes: false } : said];
   net.link('sender', 'hub', { inFlightMax, refusalPause: { ms: 50, msMax: 100 }, statics: ['/queue/q'] });
   net.link('hub', 'branch');
   net.link('hub', 'other');
-  for (const one of net.sites.values()) one.featureLevel = 8;
   net.at('hub').policies.set('/forward/branch', { maxMessages: 4, whenFull: 'reject', rejectsTopics: true });
   net.at('hub').policies.set('/queue/q', { maxMessages: 4, whenFull: 'reject' });
   for (const name of ['branch', 'other']) net.at(name).subscribeDurably('s', '/topic/t,/topic/u', 'd');
@@ -55,10 +52,8 @@ function disturb(net: Net, one: Step): void {
 }
 
 t.test('the messages of a destination keep their order although the next broker refuses them for a time', (t) => {
-  const property = fc.property(fc.constantFrom(5, 12, 100), fc.nat(3), steps, (inFlightMax, kind, chosen) => {
-    // With an older sender, the receiver keeps the order only of topics, and not of queues.
-    const isOlder = kind === 0;
-    const net = startNetwork(inFlightMax, isOlder);
+  const property = fc.property(fc.constantFrom(5, 12, 100), steps, (inFlightMax, chosen) => {
+    const net = startNetwork(inFlightMax);
     const sent: string[] = [];
     net.at('sender').isStopped = true;
     net.at('hub').isStopped = true;
@@ -66,7 +61,7 @@ t.test('the messages of a destination keep their order although the next broker 
       disturb(net, one);
       if (one.type === 'publish')
         for (let i = 0; i < one.count; i++) {
-          const destination = destinations[one.to % (isOlder ? 2 : 3)]!;
+          const destination = destinations[one.to]!;
           const body = `${destination.at(-1)}${sent.length}`;
           net.at('sender').publish(destination, body);
           sent.push(`${body.startsWith('q') ? 'c' : 's'} ${body}`);
@@ -98,7 +93,6 @@ function startSmallQueues(inFlightMax: number, rival: 'none' | 'broker' | 'queue
   const hub = net.at('hub');
   net.link('sender', 'hub', { inFlightMax, refusalPause: { ms: 50, msMax: 100 }, statics: ['/queue/strict'] });
   net.link('hub', 'other');
-  for (const one of net.sites.values()) one.featureLevel = 8;
   const small = { maxMessages: 4, whenFull: 'reject', rejectsTopics: true } as const;
   hub.policies.set('/queue/orders', small).set('/queue/all', { ...small, maxMessages: 6 });
   hub.policies.set('/queue/strict', { maxBytes: 30, whenFull: 'reject', strictGroupOrder: true });

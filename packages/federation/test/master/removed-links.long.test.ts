@@ -10,7 +10,6 @@ const withoutPrivate = { filter: new LinkFilter({ include: [], exclude: ['/topic
 /** `a` has the link `old`. A `peer` with a colon stands for another product. */
 function start(peer = 'b', options: object = withoutPrivate): [net: Net, a: Site, peer: Site] {
   const net = new Net('a', peer, 'c');
-  for (const site of net.sites.values()) site.featureLevel = 7;
   net.run();
   add(net, 'a', peer, { name: 'old', ...options });
   return [net, net.at('a'), net.at(peer)];

@@ -82,7 +82,6 @@ export function play(scenario: Scenario): Scene {
   const net = new Net('a', 'b');
   const scene = { net, sender: net.at('a'), receiver: net.at('b'), sent: new Map<string, number>() };
   const { sender, receiver, sent } = scene;
-  sender.featureLevel = receiver.featureLevel = 5;
   net.link('a', 'b');
   receiver.subscribe('queue', '/queue/q');
   receiver.subscribe('topic', '/topic/t');

@@ -100,33 +100,29 @@ t.test('a lost entry before a renewal of the incarnation costs only its own mess
 
 for (const destination of ['/queue/q', '/topic/durable']) {
   t.test(`${destination}: a message that a repaired receiver has forgotten comes again as redelivered`, (t) => {
-    const repeat = (level: number): readonly string[] => {
-      const { net, sender, receiver } = play((scene, send) => {
-        scene.sender.featureLevel = scene.receiver.featureLevel = level;
-        scene.receiver.subscribeDurably('durable', '/topic/durable', 'main');
-        scene.net.run(10);
-        send(destination, 1);
-        holdBack(scene.net, true);
-        send(destination, 1);
-      });
-      const before = receiver.given.length;
-      const last = receiver.log.commands.findIndex((command) => new TextDecoder().decode(command).endsWith('<1>'));
-      receiver.repair([last + 1], []);
-      receiver.subscribe('queue again', '/queue/q');
-      receiver.subscribeDurably('durable again', '/topic/durable', 'main');
-      holdBack(net, false);
-      passTime(net);
-      // The mark `redelivered` is part of the sender's snapshot.
-      sender.replace();
-      net.tamper = (_, said) => [said];
-      passTime(net);
-      sender.publish(destination, '<2>');
-      net.run(10);
-      const marked = receiver.given.map((one, i) => one.slice(-3) + (receiver.redelivered.has(i) ? ' again' : ''));
-      return marked.slice(before).filter((one) => !one.startsWith('<0>'));
-    };
-    t.same(repeat(6), ['<1> again', '<2>']);
-    t.same(repeat(5), ['<1>', '<2>'], 'older members of the sender would not understand the mark');
+    const { net, sender, receiver } = play((scene, send) => {
+      scene.receiver.subscribeDurably('durable', '/topic/durable', 'main');
+      scene.net.run(10);
+      send(destination, 1);
+      holdBack(scene.net, true);
+      send(destination, 1);
+    });
+    const before = receiver.given.length;
+    const last = receiver.log.commands.findIndex((command) => new TextDecoder().decode(command).endsWith('<1>'));
+    receiver.repair([last + 1], []);
+    receiver.subscribe('queue again', '/queue/q');
+    receiver.subscribeDurably('durable again', '/topic/durable', 'main');
+    holdBack(net, false);
+    passTime(net);
+    // The mark `redelivered` is part of the sender's snapshot.
+    sender.replace();
+    net.tamper = (_, said) => [said];
+    passTime(net);
+    sender.publish(destination, '<2>');
+    net.run(10);
+    const marked = receiver.given.map((one, i) => one.slice(-3) + (receiver.redelivered.has(i) ? ' again' : ''));
+    const later = marked.slice(before).filter((one) => !one.startsWith('<0>'));
+    t.same(later, ['<1> again', '<2>']);
     t.end();
   });
 }

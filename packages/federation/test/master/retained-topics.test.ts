@@ -12,8 +12,6 @@ function link(
   options: Partial<BrokerLink> = {},
 ): { net: Net; depth: () => number } {
   const net = new Net('a', 'b');
-  net.at('a').featureLevel = 7;
-  net.at('b').featureLevel = 6;
   Object.assign(net.at('b').options, { messageBytesMax });
   net.at('b').replace();
   net.link('a', 'b', options);

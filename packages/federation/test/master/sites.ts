@@ -105,7 +105,7 @@ export class Site implements ConnectionPort {
   last: Delivery | null = null;
   /** The missed topic messages that it has counted, as `topic cause subscriber`. */
   readonly drops: string[] = [];
-  featureLevel = 4;
+  featureLevel = 10;
   /** A change takes effect with the next mastership. */
   demandBytesMax: number = Infinity;
   /** A change takes effect with the next mastership. */

@@ -5,7 +5,6 @@ import { Net } from './sites.ts';
 
 function createStar(): Net {
   const net = new Net('a', 'b', 'c');
-  for (const site of net.sites.values()) site.featureLevel = 5;
   net.link('a', 'b');
   net.link('a', 'c');
   return net;

@@ -10,7 +10,6 @@ const topic = '/topic/news';
 /** `links`: such as `a-b`. Those in `down` have not connected yet. */
 function network(links: readonly string[], down: readonly string[] = []): Net {
   const net = new Net(...new Set(links.flatMap((link) => link.split('-'))));
-  for (const site of net.sites.values()) site.featureLevel = 7;
   for (const link of links) net.link(...(link.split('-') as [string, string]));
   for (const link of down) net.down.add(link);
   net.run();

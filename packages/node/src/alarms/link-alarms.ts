@@ -1,4 +1,5 @@
 import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
+import { faultTexts } from '@lockstep/federation';
 import type { EndedSubscriptions, LinkRefusal, OversizedMessages } from '@lockstep/federation';
 import { isForwardQueue, isTopic } from '@lockstep/kernel';
 
@@ -26,14 +27,17 @@ export function linkAlarms(links: readonly LinkView[]): readonly AlarmCondition[
     const waiting =
       bound === 0 ? '' : `, and ${formatQuantity(bound, 'message')} for it ${bound === 1 ? 'waits' : 'wait'}`;
     const why = lastError === null ? '' : ` (${lastError.reason})`;
+    const isTooOld = lastError?.reason === faultTexts['too-old'];
     return [
       {
         code: 'link-down',
         severity: 'warning',
         about: name,
-        afterMs: downMs,
+        afterMs: isTooOld ? 0 : downMs,
         reason: `link ${name} is down${waiting}${why}`,
-        remedy: remedyFor(link),
+        remedy: isTooOld
+          ? `upgrade broker ${link.peer}: the link then connects by itself, and its messages wait here until then`
+          : remedyFor(link),
       },
     ];
   });

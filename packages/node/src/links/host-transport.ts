@@ -2,7 +2,7 @@ import { seriesInHost, seriesWithoutHost, splitComposite } from '@lockstep/core'
 import type { ForwardedMessage } from '@lockstep/core';
 import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
 import type { DemandRoute, LinkMessage } from '@lockstep/federation';
-import { defaultHost, hasHostMark, hostOf, inHost, plainName } from '@lockstep/kernel';
+import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 
@@ -51,7 +51,7 @@ export class HostTransport implements LinkTransport {
     this.#ports = ports;
     this.#events = events;
     this.#inner = open({
-      message: (_end, message) => this.#receive(renameAll(withoutForeignCredit(message), this.#toCanonical)),
+      message: (_end, message) => this.#receive(renameAll(message, this.#toCanonical)),
       lost: (_end, reason, refused) => {
         this.#isClosed = true;
         events.lost(this, reason, refused);
@@ -132,13 +132,6 @@ function withStatedSeries(message: Message): Message {
   return 'series' in message
     ? { ...message, progress, series: seriesWithoutHost(message.series) }
     : { ...message, progress };
-}
-
-/** Over a link of its default host, a broker of version 0.4.0 also grants and closes the credit of its other hosts. */
-function withoutForeignCredit(message: Message): Message {
-  if (message.type === 'grant') return { ...message, limits: message.limits.filter(([key]) => !hasHostMark(key)) };
-  if (message.type !== 'closeCredit') return message;
-  return { ...message, creditKeys: message.creditKeys.filter((key) => !hasHostMark(key)) };
 }
 
 /**

@@ -28,22 +28,20 @@ const timeoutMs = 1000;
 /** Asks the remote broker of a link which id a message has there, and answers such questions from remote brokers. */
 export class MessageLocator {
   readonly #ports: MessageLocatorPorts;
-  /** Links whose remote broker answers. */
-  readonly #answeringLinks = new Set<string>();
+  /** Links whose remote broker has sent its hello. */
+  readonly #connectedLinks = new Set<string>();
   readonly #questions = new Set<Question>();
 
   constructor(ports: MessageLocatorPorts) {
     this.#ports = ports;
   }
 
-  /** The remote broker has sent its hello. `locates`: it answers such questions; older programs do not. */
-  handleHello(link: string, locates: boolean): void {
-    if (locates) this.#answeringLinks.add(link);
-    else this.#answeringLinks.delete(link);
+  handleHello(link: string): void {
+    this.#connectedLinks.add(link);
   }
 
   handleDisconnect(link: string): void {
-    this.#answeringLinks.delete(link);
+    this.#connectedLinks.delete(link);
     for (const question of this.#questions) if (question.link === link) question.answer(null);
   }
 
@@ -64,7 +62,7 @@ export class MessageLocator {
    * message.
    */
   locate(link: string, series: SeriesId, number: number): Promise<number | null> {
-    if (!this.#answeringLinks.has(link)) return Promise.resolve(null);
+    if (!this.#connectedLinks.has(link)) return Promise.resolve(null);
     return new Promise((resolve) => {
       const timer = this.#ports.clock.setTimer(timeoutMs, () => question.answer(null));
       const question: Question = {

@@ -434,7 +434,7 @@ export class NodeLinks implements ConnectionPort {
     if (name === undefined) return;
     if (message.type === 'locate' || message.type === 'located') return this.#locator.handleMessage(name, message);
     if (message.type === 'hello') {
-      this.#locator.handleHello(name, message.locates === true);
+      this.#locator.handleHello(name);
       this.#logger.scheduleCheck();
     }
     this.#links?.notify(name, { type: 'received', message });
@@ -478,7 +478,7 @@ export class NodeLinks implements ConnectionPort {
       this.#incomingDirections.set(name, directions);
     }
     this.#attach(name, connection);
-    this.#locator.handleHello(name, hello.locates === true);
+    this.#locator.handleHello(name);
     this.#reportEvent(name, { type: 'received', message: hello });
   }
 

@@ -36,7 +36,6 @@ class Bench {
 }
 
 const close = (...creditKeys: string[]): Message => ({ type: 'closeCredit', creditKeys });
-const grant = (...keys: string[]): Message => ({ type: 'grant', limits: keys.map((key) => [key, 1]) });
 const withdraw = (...unset: string[]): Message => ({
   type: 'demand',
   announcement: { isComplete: false, brokers: [{ broker: 'b', set: [], unset }] },
@@ -86,13 +85,6 @@ t.test('a name of another host ends the link instead of losing its mark', async 
     t.same(bench.sent, []);
     t.match(bench.losses, [/another virtual host/]);
   }
-});
-
-t.test('the credit that an older broker sends for its other hosts is ignored', async (t) => {
-  const bench = new Bench('/');
-  bench.receive(grant('/queue@blog/q', '/queue/own'));
-  bench.receive(close('/queue@blog/q', '/queue/own'));
-  t.same(bench.received, [grant('/queue/own'), close('/queue/own')]);
 });
 
 t.test('a message whose destination can have no mark does not reach the default host', async (t) => {

@@ -78,8 +78,6 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     link: text,
     sends: fc.boolean(),
     takes: fc.boolean(),
-    closesCredit: fc.constant(true),
-    takesParts: fc.constant(true),
     networkTtl: fc.integer({ min: 1 }),
     bytesPerSecondMax: fc.integer({ min: 1 }),
     messageBytesMax: fc.integer({ min: 1 }),
@@ -166,12 +164,13 @@ t.test('messages have the names on the wire that all versions know', async (t) =
   const id = fc.sample(series, 1)[0]!;
   link.send({ type: 'progress', progress: { id, received: 1, ended: false, refused: [] } });
   link.send({ type: 'closeCredit', creditKeys: ['/queue/q'] });
-  link.send({ type: 'hello', broker: 'a', incarnation: 1, link: 'l', sends: true, takes: true, closesCredit: true });
+  link.send({ type: 'hello', broker: 'a', incarnation: 1, link: 'l', sends: true, takes: true });
   link.flush();
   const wire = Buffer.from(connection.take()).toString();
   t.match(wire, '{"type":"begun","progress":');
   t.match(wire, '{"type":"closeAccounts","accounts":["/queue/q"]}');
-  t.match(wire, '"takes":true,"closesAccounts":true}');
+  for (const ability of ['locates', 'closesAccounts', 'takesParts', 'knowsCollectors', 'holdsLanes', 'sharesLanes'])
+    t.match(wire, `"${ability}":true`);
 });
 
 t.test('a link preserves body, time and attributes of messages from every STOMP version', async (t) => {

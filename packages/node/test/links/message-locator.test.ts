@@ -22,7 +22,7 @@ function start(): { readonly locator: MessageLocator; readonly sent: Sent[]; rea
 
 t.test('the id of a transferred message is requested from the remote broker', async (t) => {
   const { locator, sent, timers } = start();
-  locator.handleHello('hub', true);
+  locator.handleHello('hub');
   const asked = locator.locate('hub', series, 3);
   t.same(sent, [['hub', { type: 'locate', series, number: 3 }]]);
   locator.handleMessage('hub', { type: 'located', series, number: 2, id: 1 });
@@ -31,13 +31,11 @@ t.test('the id of a transferred message is requested from the remote broker', as
   t.same(timers, []);
 });
 
-t.test('locating a message returns null if the remote broker is disconnected, too old or silent', async (t) => {
+t.test('locating a message returns null if the remote broker is disconnected or silent', async (t) => {
   const { locator, sent, timers } = start();
   t.equal(await locator.locate('hub', series, 3), null, 'the link is not connected');
-  locator.handleHello('hub', false);
-  t.equal(await locator.locate('hub', series, 3), null, 'the remote broker has an older version');
   t.same(sent, []);
-  locator.handleHello('hub', true);
+  locator.handleHello('hub');
   const late = locator.locate('hub', series, 3);
   timers[0]!();
   t.equal(await late, null);

@@ -4,7 +4,6 @@ import type { ReceivedTransfer } from '../../links/link-port.ts';
 import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../links/received-series.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import type { Refusal } from '../../model/requests.ts';
-import { OlderSenders } from '../../upgrade/refused-order.ts';
 import type { PricedMessage } from '../limits/net-cost.ts';
 import type { MasterContext } from '../master-context.ts';
 import { ClosedLanes } from './closed-lanes.ts';
@@ -12,14 +11,14 @@ import { findSharedLanes } from './shared-lanes.ts';
 
 const onlyHere = { includesThisBroker: true, others: [] };
 
-/** False for a sender of an older version, whose order `OlderSenders` keeps. */
+/** False for the bridge to another product, whose refusals close no lanes. */
 function marksRetries({ isRetry }: ReceivedTransfer): boolean {
   return isRetry !== undefined;
 }
 
 /** Only topic messages for this broker's own queues share lanes. */
-function mayShareLanes({ sharesLanes, message }: ReceivedTransfer, { addressees }: PricedMessage): boolean {
-  return sharesLanes === true && addressees!.includesThisBroker && isTopic(message.destination);
+function mayShareLanes({ message }: ReceivedTransfer, { addressees }: PricedMessage): boolean {
+  return addressees!.includesThisBroker && isTopic(message.destination);
 }
 
 /**
@@ -38,7 +37,6 @@ function mayShareLanes({ sharesLanes, message }: ReceivedTransfer, { addressees 
 export class TransferAdmission {
   readonly #context: MasterContext;
   readonly #closedLanes = new ClosedLanes();
-  readonly #olderSenders = new OlderSenders();
 
   constructor(context: MasterContext) {
     this.#context = context;
@@ -82,10 +80,9 @@ export class TransferAdmission {
 
   /** True if the message must be refused at present: there is no room, or it would overtake a refused one. */
   staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
+    if (!marksRetries(transfer)) return this.#lacksRoom(transfer, priced);
     if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
-    if (marksRetries(transfer)) return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
-    const isFull = this.#lacksRoom(transfer, priced);
-    return transfer.message.to.length === 0 ? isFull : this.#olderSenders.refuses(transfer, isFull);
+    return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
   }
 
   /** Call it when the log has accepted the entry that stores or refuses the transfer. It opens and closes lanes. */
