@@ -36,6 +36,7 @@ import { forwardPolicyOf } from './model/destination-policy.ts';
 /** Commands whose topic messages each node delivers to its own subscribers. */
 const typesForSubscribers: ReadonlySet<number> = new Set([
   commandType.fire,
+  commandType.branchSend,
   commandType.takeOver,
   commandType.takeOverWithHistory,
   commandType.publishedToAll,

@@ -269,3 +269,13 @@ export type {
   SubscribeRequest,
 } from './port/broker-port.ts';
 export type { DestinationFigures, NamedFigures, StatisticsSource } from './port/statistics-source.ts';
+export { branchActions, branchesPerOwnerMax, isDecidedByOperator, isPreparing, isUndecided } from './model/branches.ts';
+export type {
+  BranchAction,
+  BranchOrder,
+  BranchOwner,
+  BranchReader,
+  BranchStatus,
+  BranchView,
+  OperatorAction,
+} from './model/branches.ts';

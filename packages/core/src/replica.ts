@@ -24,6 +24,7 @@ import { StateCommands } from './state/state-commands.ts';
 import type { StreamOffsets } from './state/streams/stream-offsets.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
+import type { BranchReader } from './model/branches.ts';
 
 /** A message that is sent again whenever it is due. */
 export interface StoredSchedule {
@@ -123,6 +124,18 @@ export class Replica {
     const hasBase = offsets.offsetOf(position) > position;
     // The snapshot of the restore lies at `position` itself, so the new offsets begin there, and not after it.
     if (hasOrigin && (mayBeCopy || hasBase)) offsets.skip(this.applied, position - 1, unusedOffsetAt(nowMs));
+  }
+
+  /**
+   * Call it for a log that has lost entries or its end: see the status `revived`. The branches lose the messages whose
+   * `records` are lost.
+   */
+  reviveBranches(records: ReadonlySet<number>): void {
+    this.#commands.branches.revive(records);
+  }
+
+  get branches(): BranchReader {
+    return this.#state.branches;
   }
 
   /** Repairs the state of the links, after the replay of a log that has lost entries, records or its end. */

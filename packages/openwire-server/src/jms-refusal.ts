@@ -19,7 +19,6 @@ export class JmsRefusal {
 }
 
 const unsupportedTexts = {
-  xa: 'XA transactions. Use a transacted session, and make the work on other resources idempotent.',
   blob: 'blob messages. Store the data elsewhere and send its address, or send a BytesMessage.',
   advisories: 'advisories as Java objects. Subscribe to the advisory topic with a STOMP client, or use the admin API.',
   network:

@@ -24,6 +24,7 @@ class EndedSessions implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly branches = null;
   readonly findTemporary = (): undefined => undefined;
   readonly hasFeature = (): boolean => false;
   attach(): void {}

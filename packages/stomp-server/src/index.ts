@@ -31,3 +31,5 @@ export { messageFilter, MessageProperties } from './session/deliveries/message-p
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';
 export { RestrictedUsers } from './restricted/restricted-users.ts';
+export { branchHeaders } from './session/transactions/branch-handler.ts';
+export type { BranchStep, OwnedBranches } from './session/transactions/branch-handler.ts';

@@ -91,6 +91,7 @@ export class FuzzBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly branches = null;
   readonly findTemporary = (): undefined => undefined;
   readonly hasFeature: BrokerPort['hasFeature'];
 

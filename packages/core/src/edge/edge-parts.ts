@@ -24,6 +24,7 @@ import { TopicFanOut } from './topics/topic-fan-out.ts';
 import type { CloseSlow } from './topics/topic-fan-out.ts';
 import { TopicMessages } from './topics/topic-messages.ts';
 import { DelayCancellations } from './schedules/delay-cancellations.ts';
+import { OwnBranches } from './branches/own-branches.ts';
 
 /** Maximum messages that this node's clients receive in a turn. */
 const deliveriesPerTurn = 500;
@@ -43,6 +44,7 @@ export class EdgeParts implements EdgeContext {
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
+  readonly branches: OwnBranches = new OwnBranches(this, this.consumers);
   readonly localCopies: LocalCopySubscriptions = new LocalCopySubscriptions(this);
   readonly readers: StreamReaders;
   readonly multiQueue: MultiQueueSubscriptions = new MultiQueueSubscriptions(this, this.consumers, this.localCopies);
@@ -66,6 +68,6 @@ export class EdgeParts implements EdgeContext {
     this.pulls = new Pulls(this, this.multiQueue, this.topics);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);
-    this.topicMessages = new TopicMessages(this, this.topics, this.sequence);
+    this.topicMessages = new TopicMessages(this, this.topics, this.sequence, this.branches);
   }
 }

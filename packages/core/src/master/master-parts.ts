@@ -52,6 +52,7 @@ import type { MasterEvents, MasterPart } from './master-events.ts';
 import type { MasterPorts } from './master-ports.ts';
 import type { ExpiredCounts } from './queues/expired-counts.ts';
 import type { WorkingPart } from './scheduler.ts';
+import { BranchSender, markHeldMessages } from './branches/branch-sender.ts';
 
 /** The context, and the further parts that `Mastership` or the order of a turn names. */
 interface NamedParts extends MasterContext {
@@ -62,6 +63,7 @@ interface NamedParts extends MasterContext {
   readonly requests: ConsumerRequests;
   readonly clientIds: ClientIds;
   readonly grants: Grants;
+  readonly branchSender: BranchSender;
   readonly queueAdmin: QueueAdmin;
   readonly expiry: Expiry;
   readonly idleBindings: IdleBindingExpiry;
@@ -117,6 +119,7 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
     parts.timekeeping,
     parts.expiry,
     parts.schedules,
+    parts.branchSender,
     parts.aliases,
     // It follows `requests`, so that it sees the consumers that have joined in this turn.
     parts.grants,
@@ -154,6 +157,7 @@ export function createMasterParts(ports: MasterPorts, expired: ExpiredCounts, ga
   const list = listParts(parts);
   const events = eventsFor(list);
   ports.scheduler.setOrder(list.filter((part): part is WorkingPart => part.flush !== undefined));
+  markHeldMessages(context);
   return { ...parts, events };
 }
 
@@ -223,7 +227,8 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
   const requests = new ConsumerRequests(context, declared);
   const clientIds = new ClientIds(context);
   const grants = new Grants(context, context.dispatcher, (node, pull) => requests.isJoining(node, pull));
-  const handled = { timekeeping, sendLimits, receiver, declared, requests, clientIds, grants };
+  const branchSender = new BranchSender(context);
+  const handled = { timekeeping, sendLimits, receiver, declared, requests, clientIds, grants, branchSender };
   const handler = new NodeMessageHandler(context, handled);
   const queueAdmin = new QueueAdmin(context);
   const expiry = new Expiry(context);
@@ -237,6 +242,7 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
     requests,
     clientIds,
     grants,
+    branchSender,
     queueAdmin,
     expiry,
     idleBindings: new IdleBindingExpiry(context, timekeeping, expiry, queueAdmin),

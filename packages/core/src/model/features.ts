@@ -17,6 +17,8 @@ export const featureLevels = {
   linkGaps: 11,
   /** JMS clients can name a temporary destination as an ordinary queue or topic. */
   plainReplyAddresses: 11,
+  /** The state has the prepared branches of two-phase commit. */
+  preparedBranches: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -2,6 +2,7 @@ import { plainName } from '@lockstep/kernel';
 import { parseClientDestination } from './destinations/client-id.ts';
 import { withoutRoute } from './destinations/topic-route.ts';
 import type { Refusal } from './requests.ts';
+import { branchesPerOwnerMax } from './branches.ts';
 
 /**
  * The number of each refusal code in `refuse` commands and in messages between nodes. They are stored in logs: never
@@ -136,6 +137,11 @@ export function streamRefusal(destination: string, problem: string): Refusal {
 export function predecessorRefused(cause: Refusal | null = null): Refusal {
   const detail = cause === null ? '; send both again, in their order' : `: ${cause.message}`;
   return { code: 'behind-refused', message: `an earlier message of this connection was refused${detail}` };
+}
+
+export function tooManyBranches(): Refusal {
+  const message = `this user has ${branchesPerOwnerMax} unfinished XA branches; their manager or an operator must finish them`;
+  return { code: 'store-full', message };
 }
 
 export function notUnacknowledged(): Refusal {

@@ -4,6 +4,7 @@ import type { MessageAttributes } from './attributes.ts';
 import type { PullWait } from './pulls.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
 import type { QueueDeclaration, StreamDeclaration } from './declarations.ts';
+import type { BranchOrder } from './branches.ts';
 
 /** How the messages of a subscription are settled. `auto`: the protocol side settles each message after writing it. */
 export type AckMode = 'auto' | 'client' | 'client-individual';
@@ -325,6 +326,11 @@ export type Request =
       readonly settlements: readonly Settlement[];
       /** The outcome of the transaction's `declareStream` requests. If one of them was refused, so is the commit. */
       readonly declarations?: DeclarationsOutcome;
+      /**
+       * The transaction is only prepared, or has neither sends nor settlements and stands for another action. After the
+       * reply, `BranchReader.statusOf` has the result. It needs the feature `preparedBranches`.
+       */
+      readonly branch?: BranchOrder;
     }
   /**
    * Requests exclusive use of a client-id in the whole logical broker. Sent once, before the session's other requests.

@@ -11,6 +11,7 @@ const knownInSequence: ReadonlySet<number> = new Set([
   commandType.settle,
   commandType.transactionPart,
   commandType.transactionEnd,
+  commandType.branchEnd,
   commandType.temporary,
 ]);
 

@@ -5,6 +5,7 @@ import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { Effect } from '../model/effects.ts';
 import type { Request } from '../model/requests.ts';
 import type { DestinationSendStatus } from '../model/status.ts';
+import type { BranchReader } from '../model/branches.ts';
 
 /** How a client is connected. */
 export interface ClientProtocol {
@@ -133,6 +134,8 @@ export interface BrokerPort {
   scheduleDigestOf(destination: string, name: string): string | null;
   /** See `Replica.findTemporary`. */
   findTemporary(destination: string, login: string): { readonly queue: string; readonly owner: string } | undefined;
+  /** The branches of two-phase commit, as far as this node has applied them. Null: the feature level has none. */
+  readonly branches: BranchReader | null;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

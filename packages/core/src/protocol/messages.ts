@@ -4,6 +4,7 @@ import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { EmptyReason } from '../model/pulls.ts';
 import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
 import type { DeclarationTexts } from '../model/declaration-encoding.ts';
+import type { BranchOrder } from '../model/branches.ts';
 
 /**
  * The messages between a master and the nodes that serve clients: plain data, in order in each direction. The receiver
@@ -140,6 +141,8 @@ export type NodeMessage =
       readonly lastCompleted: number;
       readonly commands: readonly Uint8Array[];
       readonly groups: readonly SettlementGroup[];
+      /** See the request `commit`. */
+      readonly branch?: BranchOrder;
     }
   | ({ readonly type: 'subscribe' } & ConsumerRequest)
   | { readonly type: 'unsubscribe'; readonly consumer: ConsumerKey }

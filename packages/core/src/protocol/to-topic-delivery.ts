@@ -26,7 +26,7 @@ export function toTopicDelivery(
 }
 
 /**
- * Reads a topic message that no node has published: the run of a schedule, or a message from a link. Null: the message
+ * Reads a topic message that no node has published: the run of a schedule, or one from a link or a branch. Null: the message
  * is itself stored as a schedule, so subscribers get nothing yet.
  */
 export function readRunMessage(position: LogPosition, record: Uint8Array, destination: string): Message | null {

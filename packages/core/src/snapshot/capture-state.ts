@@ -15,6 +15,8 @@ import { captureAccounts } from './accounts.ts';
 import type { CapturedAccount } from './accounts.ts';
 import { captureStreams } from './stream-store.ts';
 import type { StreamItem } from './stream-store.ts';
+import { captureBranches } from './branches.ts';
+import type { BranchItem } from './branches.ts';
 
 /** A state at one moment. */
 export interface CapturedState {
@@ -43,6 +45,7 @@ export interface CapturedState {
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly sequences: readonly ProposalSequenceView[];
+  readonly branches: Iterable<BranchItem>;
   readonly queues: QueueCapture;
 }
 
@@ -80,6 +83,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     rangeMessages: state.messages.dispatchRange.messages,
     parts: parts.slice(),
     sequences,
+    branches: captureBranches(state.branches),
     queues: new QueueCapture(state.messages),
   };
 }

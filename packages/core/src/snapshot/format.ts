@@ -54,6 +54,8 @@ export const sectionType = {
   idHashing: 190,
   /** A virtual host, and some of its `HashedIds`, oldest first. From feature level 11. */
   hashedIds: 191,
+  /** See `captureBranches`; absent if no branch was ever prepared. From feature level 11. */
+  branches: 200,
 } as const;
 
 /**

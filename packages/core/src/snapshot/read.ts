@@ -21,6 +21,7 @@ import { readAccount } from './accounts.ts';
 import { recordStream } from '../state/streams/stream-changes.ts';
 import { readStreamItem } from './stream-store.ts';
 import { readKeys } from './keys.ts';
+import { BranchItemReader } from './branches.ts';
 
 const { settingsPiece, settingsEnd, recoveriesPiece, recoveriesEnd } = sectionType;
 const pieceTypes: ReadonlySet<number> = new Set([settingsPiece, settingsEnd, recoveriesPiece, recoveriesEnd]);
@@ -31,6 +32,7 @@ export class StateSnapshotReader {
   readonly #refersTo: (position: LogPosition) => void;
   readonly #state: ReplicatedState;
   readonly #links: LinkItemReader;
+  readonly #branches: BranchItemReader;
   readonly #input = new ByteReader();
   /** The pieces of an incomplete revision of the settings, or of the recoveries. */
   readonly #pieces = new ByteWriter(0);
@@ -53,6 +55,7 @@ export class StateSnapshotReader {
     this.#names = names;
     this.#refersTo = refersTo;
     this.#state = new ReplicatedState();
+    this.#branches = new BranchItemReader(this.#state.branches, names, refersTo);
     this.#links = new LinkItemReader(this.#state, refersTo);
   }
 
@@ -115,6 +118,9 @@ export class StateSnapshotReader {
         break;
       case sectionType.links:
         while (input.at < input.end) this.#links.read(input);
+        break;
+      case sectionType.branches:
+        while (input.at < input.end) this.#branches.read(input);
         break;
       case sectionType.copies:
         this.#copies(input);

@@ -89,6 +89,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     yield* this.#parts(sectionType.part, this.#capture.parts);
     const sequences = [...this.#capture.sequences].sort((a, b) => a.epoch - b.epoch);
     for (const sequence of sequences) yield* this.#sequence(sequence);
+    yield* this.#runs(sectionType.branches, this.#capture.branches, (writeItem) => writeItem(this.#section));
     yield* this.#runs(sectionType.accounts, this.#capture.accounts, (account) => writeAccount(this.#section, account));
     yield* this.#runs(sectionType.streams, this.#capture.streamStore, (item) => writeStreamItem(this.#section, item));
     yield* this.#runs(sectionType.hostRemovals, this.#capture.hostRemovals, ([host, position]) => {

@@ -177,6 +177,11 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   for (const size of recount.sizes.values()) expected.all.bytes += size;
   for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);
   for (const { destination, size } of state.copies.all()) expected.addUnqueued(destination, 1, size);
+  for (const { host, sends } of state.branches.open.values()) {
+    hosts.add(host);
+    expected.addBranch(host, 1);
+    for (const { size } of sends.values()) expected.addBranchSend(host, 1, size);
+  }
   for (const declaration of state.declarations.all()) expected.addDeclaration(declaration, 1);
   assert(costs.all.storeBytes === expected.all.storeBytes, 'the size of the store is wrong');
   assert(costs.all.equals(expected.all), 'the size of the index is wrong');

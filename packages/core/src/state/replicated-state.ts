@@ -14,6 +14,7 @@ import { SettingsHistory } from './settings-history.ts';
 import { TemporaryQueues } from './declarations/temporary-queues.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
 import { QueueAccounts } from './queues/queue-accounts.ts';
+import { Branches } from './branches/branches.ts';
 
 /** The log entry with which a mastership starts. */
 export interface MastershipStart {
@@ -28,8 +29,8 @@ export interface MastershipStart {
  */
 export class ReplicatedState {
   /**
-   * Called when the state gets a new queue, a declaration, a shared record, an expiring message while it had none, or
-   * duplicate ids in a second virtual host. Each may give a part of the master work. Not part of the replicated state.
+   * Called when the state gets a new queue, a declaration, a shared record, an expiring message while it had none,
+   * duplicate ids in a second virtual host, or a committed branch with messages to send. Each may give a part of the master work. Not part of the replicated state.
    */
   onRareChange: (() => void) | null = null;
   /** See `BrokerOptions.onFirstDestroyed`. Not part of the replicated state. */
@@ -59,6 +60,7 @@ export class ReplicatedState {
   readonly sequences: ReadonlyMap<string, ProposalSequenceView> = this.proposalSequences.byNode;
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages, this.declarations.temporaries);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
+  readonly branches: Branches = new Branches(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
   readonly duplicateIds: DuplicateIds = new DuplicateIds(this.costs, () => this.onRareChange?.());
   readonly settings: SettingsHistory = new SettingsHistory();

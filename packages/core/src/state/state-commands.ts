@@ -19,6 +19,7 @@ import { applyRecordChange } from './streams/stream-record-commands.ts';
 import { anyStream } from './streams/stream-records.ts';
 import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
 import type { KeyResult } from '../model/message-key.ts';
+import { BranchCommands } from './branches/branch-commands.ts';
 
 const noParts: readonly TransactionPart[] = [];
 
@@ -30,12 +31,14 @@ export class StateCommands {
   readonly #messages: MessageCommands;
   readonly #sequences: SequenceCommands;
   readonly #links: LinkCommands;
+  readonly branches: BranchCommands;
   readonly lostEntries: LostEntries = new LostEntries();
 
   constructor(state: ReplicatedState, names: DestinationNames) {
     this.#state = state;
     this.#names = names;
     this.#messages = new MessageCommands(state, names, this.lostEntries);
+    this.branches = new BranchCommands(state, names, this.#messages, this.lostEntries);
     this.#sequences = new SequenceCommands(state, names, this.lostEntries);
     this.#links = new LinkCommands(state, this.lostEntries);
   }
@@ -48,7 +51,7 @@ export class StateCommands {
    * Applies a command at once. `records` learns which records are needed from now on, and which no longer; `listener`
    * learns the outcomes of the sequences. A command that is outdated (its sequence is void, its number was applied, a
    * message of its transaction is gone) has no effect. Returns false for a refused transaction outside of sequences,
-   * for a deleted schedule, and for a message from another broker, unless it goes to local subscribers of a topic.
+   * for a deleted schedule or branch, and for a message from another broker, unless it goes to local subscribers of a topic.
    */
   apply(
     position: LogPosition,
@@ -88,6 +91,8 @@ export class StateCommands {
         input.skip(1);
         this.#messages.enqueue(position, input);
         return true;
+      case commandType.branchSend:
+        return this.branches.send(position, input);
       case commandType.settle:
         // An empty `settle` command stands for a lost message of an import: see `DamagedImports`.
         if (input.at === input.end) state.messages.streams.noteHole(anyStream, position);
@@ -175,6 +180,9 @@ export class StateCommands {
         parts = ended ?? parts;
         break;
       }
+      case commandType.branchEnd:
+        accepted = this.branches.end(sequence, position, input);
+        break;
       case commandType.temporary:
         this.#state.temporaryQueues.applyCommand(sequence, input);
         break;
@@ -213,7 +221,10 @@ export class StateCommands {
       case commandType.settings:
       case commandType.settingsRemovingHosts:
       case commandType.hostRemoved:
-        return this.#state.settings.apply(type, input);
+        this.#state.settings.apply(type, input);
+        return this.branches.endInRemovedHosts();
+      case commandType.decideBranch:
+        return this.branches.decideForOperator(input);
       case commandType.streams:
         return applyStreamChange(this.#state, this.#names, position, input);
       case commandType.streamRecords:

@@ -1,7 +1,15 @@
-import { decodeAttributes, emptyReasons, encodeAttributes, refusalCodeOf, refusalNumbers } from '@lockstep/core';
+import {
+  branchActions,
+  decodeAttributes,
+  emptyReasons,
+  encodeAttributes,
+  refusalCodeOf,
+  refusalNumbers,
+} from '@lockstep/core';
 import type {
   AdvisoryEvent,
   AttachedConsumer,
+  BranchOrder,
   ConsumerAttributes,
   ConsumerRequest,
   MasterMessage,
@@ -101,6 +109,14 @@ const groups = list<SettlementGroup>({
     return { consumer, destination, outcome: result, delayMs: frame.number(), positions: frame.numbers(), ...error };
   },
 });
+
+const branchOrder = struct<BranchOrder>({ action: oneOf(branchActions), host: text, login: text, xid: text });
+
+/** From feature level 11 on, this field can end a `commit`. */
+const branch: FrameField<BranchOrder | undefined> = {
+  write: (out, order) => order && branchOrder.write(out, order),
+  read: (frame) => (frame.isComplete ? undefined : branchOrder.read(frame)),
+};
 
 /** 0 for no refusal, else the number of its code plus one, and the text. */
 const refusal: FrameField<Refusal | null> = {
@@ -247,7 +263,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   open: [2, { run: text }],
   propose: [4, propose],
   settle: [5, { number, canWait: flag, groups }],
-  commit: [6, { number, session: number, sender: text, lastCompleted: number, commands, groups }],
+  commit: [6, { number, session: number, sender: text, lastCompleted: number, commands, groups, branch }],
   subscribe: [7, consumerRequest(struct({ type: subscribeType, ...consumerTerms }))],
   unsubscribe: [8, { consumer: number }],
   interest: [9, { write: interest.write, read: (frame) => ({ type: 'interest', ...interest.read(frame) }) }],

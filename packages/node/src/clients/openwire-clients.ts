@@ -31,6 +31,7 @@ export class OpenWireClients {
   readonly limits: StompLimits;
   readonly #options: BrokerNodeOptions;
   readonly #parts: OpenWireParts;
+  #connections = 0;
 
   constructor(options: BrokerNodeOptions, parts: OpenWireParts) {
     this.limits = limitsBehindOpenWire(options.limits);
@@ -59,10 +60,11 @@ export class OpenWireClients {
 
   /** Returns a connection that speaks STOMP. `serving`: the `StompConnection` that has it at present. */
   #translate(connection: Connection, serving: () => StompConnection): OpenWireConnection {
-    const { broker, version, limits, clock, log } = this.#options;
+    const { broker, node, version, limits, clock, log } = this.#options;
     const { budget, heartBeatTimers, runner } = this.#parts;
     return new OpenWireConnection(connection, {
       ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
+      resourceId: `${broker}:${node}:${++this.#connections}`,
       hasPlainReplyAddresses: () => runner.hasFeature('plainReplyAddresses'),
       adviceFor: (protocol) =>
         protocol === 'tls' ? 'it has no TLS, which needs a listener `openwires`' : this.#adviceFor(protocol),

@@ -67,7 +67,10 @@ export function createRecoveryMachine(
     },
     skipTo: (position) => replica.skipTo(position, clock.wallMs(), known.mayBeCopy === true),
     snapshot: () => {
-      if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();
+      if (losses.isEndLost || losses.mayHideDeliveries === true) {
+        replica.linkRecovery.markAllWaiting();
+        replica.reviveBranches(losses.records);
+      }
       replica.linkRecovery.finish(clock.wallMs(), losses);
       if (losses.isEndLost) replica.loseEnd();
       return replica.snapshot();

@@ -79,6 +79,8 @@ export const layouts = {
   // Answers
   Response: { code: 30, isCommand: true, fields: { correlationId: 'int' } },
   ExceptionResponse: { code: 31, isCommand: true, fields: { correlationId: 'int', exception: 'exception' } },
+  DataArrayResponse: { code: 33, isCommand: true, fields: { correlationId: 'int', data: 'list' } },
+  IntegerResponse: { code: 34, isCommand: true, fields: { correlationId: 'int', result: 'int' } },
   ConnectionError: { code: 16, isCommand: true, fields: { exception: 'exception', connectionId: 'ConnectionId' } },
 
   // What a client creates and removes
@@ -251,8 +253,17 @@ export const ackTypes = {
   expired: 6,
 } as const;
 
-/** The values of `TransactionInfo.operation` for local transactions. The others belong to XA. */
-export const transactionOperations = { begin: 0, commit: 2, rollback: 4 } as const;
+/** The values of `TransactionInfo.operation`. A local transaction has only `begin`, `commit` and `rollback`. */
+export const transactionOperations = {
+  begin: 0,
+  prepare: 1,
+  commit: 2,
+  commitPrepared: 3,
+  rollback: 4,
+  recover: 5,
+  forget: 6,
+  end: 7,
+} as const;
 
 /** The values of `DestinationInfo.operation`. */
 export const destinationOperations = { add: 0, remove: 1 } as const;

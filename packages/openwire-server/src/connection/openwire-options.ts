@@ -1,9 +1,10 @@
 import type { Clock, InputBudget, Logger } from '@lockstep/kernel';
-import type { StompLimits } from '@lockstep/stomp-server';
+import type { OwnedBranches, StompLimits } from '@lockstep/stomp-server';
 
 /** What the translation needs to know of the STOMP connection that it feeds, and that no frame says. */
 export interface ServingConnection {
   readonly isRestricted: boolean;
+  readonly branches: OwnedBranches;
   /** Its part of the budget for input. */
   readonly inputBytes: number;
   /** The byte limit of a subscription's prefetch window; Infinity: there is no such subscription. */
@@ -15,6 +16,11 @@ export interface ServingConnection {
 export interface OpenWireOptions {
   /** The id of the logical broker. */
   readonly broker: string;
+  /**
+   * Differs from that of every other open connection. The client takes it for the id of a resource manager, so that a
+   * transaction manager never joins one XA branch over two connections, which could be at two nodes.
+   */
+  readonly resourceId: string;
   /** The version of the program. */
   readonly version: string;
   readonly limits: StompLimits;
@@ -40,5 +46,6 @@ const loginWaitMs = 10 * 60_000;
  * instead. A pool lets many JMS sessions share a connection, and one's transaction must not fail because of another's.
  */
 export function limitsBehindOpenWire(limits: StompLimits): StompLimits {
-  return { ...limits, connectMs: Math.max(limits.connectMs, loginWaitMs), hasIndependentTransactions: true };
+  const connectMs = Math.max(limits.connectMs, loginWaitMs);
+  return { ...limits, connectMs, hasIndependentTransactions: true, servesBranches: true };
 }

@@ -209,13 +209,17 @@ export class OpenWireTranslator {
   /** @throws MalformedData */
   #greet(command: AnyStructure): void {
     if (command.kind !== 'WireFormatInfo') throw new MalformedData(`the first frame is a ${command.kind}`);
-    const { broker, version, heartBeatTimers } = this.#options;
+    const { broker, resourceId, version, heartBeatTimers } = this.#options;
     const offer = readClientOffer(command);
     this.#timer.cancel();
     this.client.jmsPackage = offer.jmsPackage;
     this.client.send(brokerOffer(version));
     if (offer.version < wireVersion) return this.#refuseClient(unsupportedJmsFeature('version'));
-    this.client.send({ kind: 'BrokerInfo', brokerId: { kind: 'BrokerId', value: `ID:${broker}` }, brokerName: broker });
+    this.client.send({
+      kind: 'BrokerInfo',
+      brokerId: { kind: 'BrokerId', value: `ID:${resourceId}` },
+      brokerName: broker,
+    });
     this.#offer = offer;
     this.#enter({ name: 'greeted' });
     if (offer.expectsEveryMs === 0) return;
@@ -259,6 +263,8 @@ export class OpenWireTranslator {
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
       ownChosenNameOf: (fullName: string) => serving().ownChosenNameOf(fullName),
+      branches: () => serving().branches,
+      onWork,
       hasRoomFor: (bytes: number) => hasRoomIn(budget, bytes),
       refuse: (command: CommandHead, refusal: JmsRefusal) => this.#refuseCommand(command, refusal),
       end: onFailed,
@@ -271,6 +277,7 @@ export class OpenWireTranslator {
 
   #handleCommand(command: AnyStructure, commands: JmsCommands): void {
     if (command.kind !== 'RemoveInfo' || command.objectId?.kind !== 'ConnectionId') return commands.handle(command);
+    commands.transactions.close();
     commands.consumers.close(command, () => {
       if (!this.isLoggedIn) return;
       this.#enter({ name: 'leaving' });

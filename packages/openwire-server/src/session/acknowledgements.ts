@@ -62,6 +62,10 @@ export class Acknowledgements {
     consumer.preventStall();
   }
 
+  #isOfThisConnection(id: Structure<'MessageId'> | null): boolean {
+    return id !== null && this.#context.ids.sequenceOf(id) !== null;
+  }
+
   #find(consumer: JmsConsumer, id: Structure<'MessageId'> | null): HeldDelivery | null {
     const sequence = id === null ? null : this.#context.ids.sequenceOf(id);
     return sequence === null ? null : consumer.held.get(sequence);
@@ -81,7 +85,11 @@ export class Acknowledgements {
 
   #addToTransaction(ack: Ack, consumer: JmsConsumer | undefined, last: HeldDelivery | null): void {
     const range = consumer === undefined || last === null ? null : this.#rangeOf(ack, consumer, last);
-    const isWhole = range !== null && (ack.ackType === ackTypes.individual || range.length >= ack.messageCount);
+    // In XA, the range can begin with deliveries that an earlier branch has committed.
+    const mayBeShort =
+      ack.ackType === ackTypes.individual ||
+      (ack.transactionId!.kind === 'XaTransactionId' && this.#isOfThisConnection(ack.firstMessageId));
+    const isWhole = range !== null && (mayBeShort || range.length >= ack.messageCount);
     if (consumer === undefined || !isWhole) return this.#transactions.addUnheldAck(ack);
     // A standard acknowledgement comes right before the end of its transaction. An individual one replaces "delivered".
     if (ack.ackType === ackTypes.individual) consumer.markReceived(last!);

@@ -4,9 +4,13 @@ import { DataWriter } from '../codec/data-writer.ts';
 import { encodeStructure } from '../codec/structures.ts';
 import type { AnyDraft, CommandHead, WireException } from '../codec/layouts.ts';
 import type { JmsRefusal } from '../jms-refusal.ts';
+import { XaRefusal } from '../xa/xa-answers.ts';
 
 /** Only with this class does the client close a connection whose login has failed. It throws JMSSecurityException. */
 const securityException = 'java.lang.SecurityException';
+
+/** It has this name for clients of Jakarta too. */
+const xaException = 'javax.transaction.xa.XAException';
 
 /** The exception that ActiveMQ throws for the same cause, if it is more specific than JMSException. */
 const exceptionClasses: Readonly<Partial<Record<ErrorCode, string>>> = {
@@ -26,7 +30,7 @@ const exceptionClasses: Readonly<Partial<Record<ErrorCode, string>>> = {
 
 /**
  * Collects the commands for the JMS client. The client creates an object of each class that an exception names, so all
- * names come from the table above.
+ * names come from this file.
  */
 export class ClientCommands {
   /** The package of the client's JMS API. */
@@ -57,7 +61,9 @@ export class ClientCommands {
     this.send({ kind: 'ConnectionError', exception: this.#toException(refusal) });
   }
 
-  #toException({ code, message }: JmsRefusal): WireException {
+  #toException(refusal: JmsRefusal): WireException {
+    const { code, message } = refusal;
+    if (refusal instanceof XaRefusal) return { className: xaException, message };
     const name = exceptionClasses[code] ?? 'JMSException';
     return { className: name === securityException ? name : `${this.jmsPackage}.${name}`, message };
   }

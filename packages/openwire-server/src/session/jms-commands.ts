@@ -9,6 +9,7 @@ import { JmsTransactions } from './jms-transactions.ts';
 import { watchesTemporaries } from './subscribe-request.ts';
 import type { AnyStructure, Structure } from '../codec/layouts.ts';
 import type { JmsContext } from './jms-context.ts';
+import { StaleCopies } from './stale-copies.ts';
 
 /**
  * Passes each command of a client that has logged in to the part that translates it. All JMS sessions of the connection
@@ -20,16 +21,18 @@ export class JmsCommands {
   readonly consumers: JmsConsumers;
   readonly temporaries: JmsTemporaries;
   readonly #context: JmsContext;
-  readonly #transactions: JmsTransactions;
+  readonly transactions: JmsTransactions;
+  readonly #staleCopies: StaleCopies;
   readonly #acknowledgements: Acknowledgements;
 
   constructor(context: JmsContext) {
     this.#context = context;
     this.temporaries = new JmsTemporaries(context);
     this.consumers = new JmsConsumers(context, this.temporaries);
-    this.#transactions = new JmsTransactions(context, this.consumers);
-    this.#acknowledgements = new Acknowledgements(context, this.#transactions);
-    this.producers = new JmsProducers(context, this.#transactions, this.temporaries);
+    this.#staleCopies = new StaleCopies(context, this.consumers);
+    this.transactions = new JmsTransactions(context, this.consumers, this.#staleCopies);
+    this.#acknowledgements = new Acknowledgements(context, this.transactions);
+    this.producers = new JmsProducers(context, this.transactions, this.temporaries);
   }
 
   handle(command: AnyStructure): void {
@@ -42,12 +45,12 @@ export class JmsCommands {
       case 'MessageAck':
         // The advisories of the client's library need no acknowledgement, and its consumer is not found.
         this.#acknowledgements.handle(command, this.consumers.find(command.consumerId));
-        return this.#transactions.endIfDue();
+        return this.#staleCopies.endIfDue();
       case 'MessagePull':
         this.consumers.find(command.consumerId)?.pull(command.timeout);
         return client.answer(command);
       case 'TransactionInfo':
-        return this.#transactions.handle(command);
+        return this.transactions.handle(command);
       case 'ProducerInfo':
         return this.producers.add(command);
       case 'ConsumerInfo':
@@ -85,13 +88,14 @@ export class JmsCommands {
     else if (id?.kind === 'SessionId') this.producers.removeSession(id.value);
     if (id?.kind !== 'ConsumerId' && id?.kind !== 'SessionId') return client.answer(command);
     this.consumers.close(command, () => client.answer(command));
-    this.#transactions.endIfDue();
+    this.#staleCopies.endIfDue();
   }
 
   /** Stops all timers. */
   close(): void {
     this.#context.restoration.cancel();
-    this.#transactions.close();
+    this.#staleCopies.close();
+    this.transactions.close();
   }
 
   /** Handles a MESSAGE. */

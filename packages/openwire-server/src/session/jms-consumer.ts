@@ -52,6 +52,9 @@ export class JmsConsumer {
   /** The last delivery that the client has found expired. It names that one as received, even ahead of its buffer. */
   #expiredSequence = -Infinity;
   #groups: RecentMap<number, true> | null = null;
+  /** The open XA branches that acknowledge its deliveries, and what waits for their end. */
+  #retainers = 0;
+  #onReleased: (() => void) | null = null;
 
   constructor(
     context: JmsContext,
@@ -74,6 +77,23 @@ export class JmsConsumer {
 
   get isClosed(): boolean {
     return this.#state === 'closed';
+  }
+
+  /** Keeps the subscription until `release`, because its end would return the deliveries. */
+  retain(): void {
+    this.#retainers++;
+  }
+
+  release(): void {
+    if (--this.#retainers > 0) return;
+    const onReleased = this.#onReleased;
+    this.#onReleased = null;
+    onReleased?.();
+  }
+
+  whenReleased(work: () => void): void {
+    if (this.#retainers === 0) work();
+    else this.#onReleased = work;
   }
 
   /** Can be called again after a refusal. */

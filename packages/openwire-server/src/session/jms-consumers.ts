@@ -59,6 +59,10 @@ export class JmsConsumers {
     return id === null ? undefined : this.#byKey.get(keyOfId(id))?.consumer;
   }
 
+  get isEmpty(): boolean {
+    return this.#byKey.size === 0;
+  }
+
   hasSession(sessionId: number): boolean {
     return [...this.#bySubscription.values()].some(({ id }) => id.sessionId === sessionId);
   }
@@ -153,6 +157,10 @@ export class JmsConsumers {
     if (consumer === undefined) return;
     this.#byKey.delete(key);
     this.#bySubscription.delete(consumer.subscription);
+    consumer.whenReleased(() => this.#end(consumer, last));
+  }
+
+  #end(consumer: JmsConsumer, last: LastReceived): void {
     this.#closing++;
     consumer.close(last, () => {
       if (--this.#closing > 0) return;

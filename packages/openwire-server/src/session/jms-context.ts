@@ -1,5 +1,5 @@
 import type { Clock } from '@lockstep/kernel';
-import type { StompLimits } from '@lockstep/stomp-server';
+import type { OwnedBranches, StompLimits } from '@lockstep/stomp-server';
 
 import type { CommandHead, Structure } from '../codec/layouts.ts';
 import type { JmsRefusal } from '../jms-refusal.ts';
@@ -28,6 +28,10 @@ export interface JmsContext {
   windowBytesOf(subscription: string): number;
   /** See `ServingConnection.ownChosenNameOf`. */
   ownChosenNameOf(fullName: string): string | null;
+  /** The XA branches of the connection's user. */
+  branches(): OwnedBranches;
+  /** Commands or frames have been written outside a call of the translator, as by a timer. */
+  onWork(): void;
   /** Whether the node's budget for input has this many bytes left. */
   hasRoomFor(bytes: number): boolean;
   /** Answers and logs a refusal that does not come from the STOMP session, which logs its own. */

@@ -40,6 +40,11 @@ export class Restoration {
     return this.#isReplaying;
   }
 
+  /** The client has shown that it waits for answers again. */
+  end(): void {
+    this.#isReplaying = false;
+  }
+
   /** Must be called before each command is handled. */
   observe(command: AnyStructure): void {
     if (this.#isReplaying && !mayBeReplayed(command)) this.#isReplaying = false;
@@ -95,7 +100,11 @@ const stateKinds: ReadonlySet<AnyStructure['kind']> = new Set([
 ]);
 
 function mayBeReplayed(command: AnyStructure): boolean {
-  if (command.kind === 'TransactionInfo') return command.operation === transactionOperations.begin;
+  if (command.kind === 'TransactionInfo') {
+    const { operation, transactionId } = command;
+    if (transactionId?.kind !== 'XaTransactionId') return operation === transactionOperations.begin;
+    return operation !== transactionOperations.commit && operation !== transactionOperations.forget;
+  }
   if (command.kind === 'Message') return command.transactionId !== null;
   // A transaction's producer is replayed and removed again if the application has closed it.
   if (command.kind === 'RemoveInfo') return command.objectId?.kind === 'ProducerId';

@@ -17,6 +17,7 @@ import type { Connection, ConnectionHandlers, NetworkError } from '@lockstep/ker
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeartBeat } from './heart-beats.ts';
 import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
+import type { OwnedBranches } from '../session/transactions/branch-handler.ts';
 
 /** Input after a CONNECT that is buffered while the login is checked, bytes. */
 const readAheadBytes = 64 * 1024;
@@ -246,6 +247,10 @@ export class StompConnection implements SessionEndpoint {
   /** See `ChosenNames.ownChosenNameOf`. */
   ownChosenNameOf(fullName: string): string | null {
     return this.#session.context.named.ownChosenNameOf(fullName);
+  }
+
+  get branches(): OwnedBranches {
+    return this.#session.transacting.branches;
   }
 
   get unsentBytes(): number {

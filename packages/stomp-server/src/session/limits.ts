@@ -15,6 +15,8 @@ export interface StompLimits {
   readonly transactionBytes: number;
   /** The connection's transactions belong to independent users of it, so `transactionBytes` applies to each alone. */
   readonly hasIndependentTransactions?: boolean;
+  /** The connection can take part in two-phase commit: see `branchHeaders`. */
+  readonly servesBranches?: boolean;
   /** From accepting the connection to a complete CONNECT frame, milliseconds. */
   readonly connectMs: number;
   /** How long a frame waits while the broker does not accept requests before the client gets an ERROR, milliseconds. */

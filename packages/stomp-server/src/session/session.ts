@@ -109,10 +109,10 @@ export class Session {
   readonly context: SessionContext;
   readonly settlements: SettleHandler;
   readonly subscribing: SubscribeHandler;
+  readonly transacting: TransactionHandler;
   readonly #options: SessionOptions;
   readonly #sending: SendHandler;
   readonly #statistics: StatisticsHandler | null;
-  readonly #transacting: TransactionHandler;
   #phase = stateConnecting;
   /** The CONNECT, until the client is accepted. */
   #connecting: ConnectRequest | null = null;
@@ -133,7 +133,7 @@ export class Session {
     this.subscribing = new SubscribeHandler(context);
     this.#statistics = options.statistics ? new StatisticsHandler(context, options, options.statistics) : null;
     this.#sending = new SendHandler(context, this.subscribing, this.#statistics);
-    this.#transacting = new TransactionHandler(context);
+    this.transacting = new TransactionHandler(context);
   }
 
   get isConnected(): boolean {
@@ -167,7 +167,7 @@ export class Session {
 
   /** The canonical destinations of the messages that the frame sends; empty if the frame is invalid. */
   destinationsOf(frame: Frame): readonly string[] {
-    const handler = frame.command === 'SEND' ? this.#sending : frame.command === 'COMMIT' ? this.#transacting : null;
+    const handler = frame.command === 'SEND' ? this.#sending : frame.command === 'COMMIT' ? this.transacting : null;
     return handler?.destinationsOf(frame).map(this.context.broker.toCanonical) ?? [];
   }
 
@@ -184,15 +184,15 @@ export class Session {
     if (this.isFinishing || this.isAdmitting || this.#asksMaster || this.context.catchUp.waiting !== null) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
     if (
-      this.#transacting.owedError !== null &&
+      this.transacting.owedError !== null &&
       (frame.command === 'DISCONNECT' || frame.header('receipt') !== undefined)
     )
-      return this.finish(this.#transacting.owedError, frame.header('receipt'));
+      return this.finish(this.transacting.owedError, frame.header('receipt'));
     const refusal =
       this.#phase === stateConnecting
         ? this.#connect(frame)
         : (this.context.restricted?.admit(frame) ?? this.#handleConnected(frame));
-    const { owedError } = this.#transacting;
+    const { owedError } = this.transacting;
     if (refusal === null && owedError !== null && !this.context.deliveries.holdsQueueMessages) this.finish(owedError);
     if (refusal !== null) this.#refuseOrRetry(frame, refusal);
   }
@@ -230,8 +230,8 @@ export class Session {
     if (this.isFinishing) return;
     const { context } = this;
     const receipt = frame.header('receipt');
-    if (context.continuesAfterRefusals && !this.#transacting.settlesCumulatively(frame)) {
-      const failsCommit = this.#transacting.noteRefusal(frame, refusal);
+    if (context.continuesAfterRefusals && !this.transacting.settlesCumulatively(frame)) {
+      const failsCommit = this.transacting.noteRefusal(frame, refusal);
       if (receipt !== undefined) return this.#writeError(refusal, receipt, true);
       if (failsCommit) return;
     }
@@ -588,11 +588,11 @@ export class Session {
       case 'UNSUBSCRIBE':
         return this.subscribing.unsubscribe(frame);
       case 'BEGIN':
-        return this.#transacting.begin(frame);
+        return this.transacting.begin(frame);
       case 'COMMIT':
-        return this.#transacting.commit(frame);
+        return this.transacting.commit(frame);
       case 'ABORT':
-        return this.#transacting.abort(frame);
+        return this.transacting.abort(frame);
       case 'DISCONNECT':
         this.context.deleteNamed();
         this.#beginFinishing({ refusal: null, receipt: frame.header('receipt'), how: 'clean' });

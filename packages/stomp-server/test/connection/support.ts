@@ -48,6 +48,7 @@ export class ScriptedBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly branches = null;
   readonly findTemporary = (): undefined => undefined;
 
   policyOf(): typeof defaultPolicy {

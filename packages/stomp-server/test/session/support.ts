@@ -140,6 +140,7 @@ export class SessionBench {
   releaseCopies = (): boolean => false;
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;
+  readonly branches = null;
   findTemporary = (): undefined => undefined;
   readonly sendStatusOf = (): null => null;
 

@@ -28,8 +28,9 @@ export function sendStatusOf(
   // This limit counts only the messages that no consumer holds, and only the master knows which those are.
   if (!countUnacknowledged) return null;
   const queue = state.queues.get(destination);
-  const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0);
-  const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0);
+  const prepared = state.branches.amountFor(destination);
+  const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0) + (prepared?.messages ?? 0);
+  const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0) + (prepared?.bytes ?? 0);
   if (messages < maxMessages * scarceFrom && bytes < maxBytes * scarceFrom) return null;
   const full = messages >= maxMessages || bytes >= maxBytes;
   const text =

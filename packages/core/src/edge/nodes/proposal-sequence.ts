@@ -18,6 +18,7 @@ import type { PendingPublication, PublishRequest } from '../topics/pending-publi
 import type { PendingSettlements } from '../queues/queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from '../sessions/edge-session.ts';
 import type { Sent, TopicPublication } from '../sessions/send-routing.ts';
+import type { BranchOrder } from '../../model/branches.ts';
 
 /** Maximum size of the other fields of a message command: version, types and six numbers. */
 const messageHeadBytesMax = 64;
@@ -71,6 +72,7 @@ interface CommitProposal {
   readonly groups: readonly PendingSettlements[];
   /** Published if the transaction is accepted. */
   readonly topicSends: readonly PendingTopicSend[];
+  readonly branch: BranchOrder | undefined;
 }
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
@@ -182,12 +184,13 @@ export class ProposalSequence {
     sends: readonly Sent[],
     groups: readonly PendingSettlements[],
     toTopics: readonly TopicPublication[],
+    branch?: BranchOrder,
   ): void {
     const topicSends = this.copyTopicSends(session, toTopics);
     const parts = sends.map(({ destination, message }) =>
       this.#encode(commandType.transactionPart, session, destination, message),
     );
-    this.#propose({ type: 'commit', number: ++this.#lastNumber, session, parts, groups, topicSends });
+    this.#propose({ type: 'commit', number: ++this.#lastNumber, session, parts, groups, topicSends, branch });
   }
 
   /**
@@ -317,9 +320,10 @@ export class ProposalSequence {
     } else {
       const { key: session, client: sender } = proposal.session;
       const commands = proposal.parts.map(({ bytes }) => bytes);
-      const { groups } = proposal;
+      const { groups, branch } = proposal;
       const first = number - commands.length;
-      outbox.send({ type: 'commit', number: first, session, sender, lastCompleted, commands, groups });
+      const commit = { type: 'commit', number: first, session, sender, lastCompleted, commands, groups } as const;
+      outbox.send(branch === undefined ? commit : { ...commit, branch });
     }
   }
 

@@ -215,6 +215,8 @@ export class EdgeSessions {
   ): void {
     for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
       if (proposal.type !== 'command') this.#completeSettlements(proposal, refusal === null, effects);
+      if (proposal.type === 'commit' && proposal.branch !== undefined && refusal === null)
+        this.#parts.branches.complete(proposal.session, proposal.branch, proposal.groups, proposal.number);
       if (proposal.type === 'settle') {
         for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
       } else if (proposal.session !== null) {
@@ -386,7 +388,7 @@ export class EdgeSessions {
   }
 
   #commit(session: EdgeSession, request: CommitRequest, effects: BrokerEffect[]): void {
-    const { token, sends, settlements } = request;
+    const { token, sends, settlements, branch } = request;
     let refusal = request.declarations?.refusal ?? this.#refusalInAdvance(session, 'COMMIT');
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
@@ -394,7 +396,11 @@ export class EdgeSessions {
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     const held = refusal === null ? this.#subscriptions.settleInTransaction(session, settlements) : null;
     if (held === null) return this.#refuse(session, token, refusal ?? notUnacknowledged(), effects);
-    this.#carryOut(session, token, sends, held, effects);
+    if (branch === undefined) return this.#carryOut(session, token, sends, held, effects);
+    // The master publishes the topic messages of a branch, from the log.
+    const { toLog } = splitSends(sends, this.#parts, true);
+    session.addLogged(token);
+    this.#sequence.commit(session, toLog, held, [], this.#parts.branches.toLogged(session, branch));
   }
 
   /** Carries out the messages and settlements of a COMMIT or a composite SEND. Those for the log take effect together. */
@@ -540,6 +546,7 @@ export class EdgeSessions {
     this.#parts.advisories.endSession(session.id);
     this.#subscriptions.end(session, how);
     this.temporaries.endSession(session);
+    this.#parts.branches.endSession(session);
     if (session.owner !== '') this.#sequence.proposeOwner(null, session.owner, false);
   }
 

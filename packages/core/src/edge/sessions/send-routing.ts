@@ -52,10 +52,11 @@ function findLastForwardable(sends: readonly Sent[], context: RoutingContext): n
   );
 }
 
-/** Splits messages into those for the log, in order, and those for topics. */
+/** Splits messages into those for the log, in order, and those for topics. `logsAll`: the log gets each of these too. */
 export function splitSends(
   sends: readonly Sent[],
   context: RoutingContext,
+  logsAll: boolean = false,
 ): { readonly toLog: readonly Sent[]; readonly toTopics: readonly TopicPublication[] } {
   const toLog: Sent[] = [];
   const toTopics: TopicPublication[] = [];
@@ -71,8 +72,8 @@ export function splitSends(
         toLog.push({ destination, message });
         continue;
       }
-      const stored =
-        isStoredTopic(context, destination, message) || (i < lastForwardable && !isScheduleCommandTopic(destination));
+      const mustLog = logsAll || (i < lastForwardable && !isScheduleCommandTopic(destination));
+      const stored = mustLog || isStoredTopic(context, destination, message);
       toTopics.push({ destination, message, part: stored ? toLog.length : null });
       if (stored) toLog.push({ destination, message });
     }

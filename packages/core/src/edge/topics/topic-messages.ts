@@ -13,6 +13,8 @@ import { readRunMessage, toTopicDelivery } from '../../protocol/to-topic-deliver
 import type { EdgeContext } from '../edge-context.ts';
 import type { ProposalSequence } from '../nodes/proposal-sequence.ts';
 import type { TopicFanOut } from './topic-fan-out.ts';
+import { readSendingBranch } from '../../model/commands/branches.ts';
+import type { OwnBranches } from '../branches/own-branches.ts';
 
 /** Once this many sequences are remembered, the oldest closed ones are forgotten. */
 const epochsKept = 64;
@@ -22,12 +24,14 @@ export class TopicMessages {
   readonly #topics: TopicFanOut;
   readonly #sequence: ProposalSequence;
   readonly #context: EdgeContext;
+  readonly #branches: OwnBranches;
   /** The highest received number, by the epoch of its sequence. */
   readonly #lastNumbers = new Map<number, number>();
   /** The positions of delivered messages that may arrive again as their duplicates: see `committedTopicIds`. */
   readonly #delivered = new RecentSet<number>(committedTopicIdsMax);
 
-  constructor(context: EdgeContext, topics: TopicFanOut, sequence: ProposalSequence) {
+  constructor(context: EdgeContext, topics: TopicFanOut, sequence: ProposalSequence, branches: OwnBranches) {
+    this.#branches = branches;
     this.#topics = topics;
     this.#sequence = sequence;
     this.#context = context;
@@ -43,8 +47,9 @@ export class TopicMessages {
   /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
   publishLogged(position: LogPosition, command: Uint8Array): void {
     if (command[1] === commandType.linkGap) return this.#expectGap(command);
-    const isOfScheduleOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
-    const head = isOfScheduleOrLink ? null : readPublicationHead(position, command);
+    const isOfBranch = command[1] === commandType.branchSend;
+    const isOfMaster = isOfBranch || command[1] === commandType.fire || isTakeOver(command[1]);
+    const head = isOfMaster ? null : readPublicationHead(position, command);
     // While this node has no sequence (epoch 0), the entries that it applies are older than all its subscriptions.
     if ((head !== null && !this.#isNew(head)) || this.#sequence.epoch === 0 || this.#topics.isEmpty) return;
     const record = head?.record ?? command;
@@ -52,7 +57,8 @@ export class TopicMessages {
     if (!isTopic(destination) || !this.#topics.has(destination)) return;
     if (head === null) {
       const message = readRunMessage(position, command, destination);
-      if (message !== null) this.#topics.publish(message, Infinity, 0);
+      const from = isOfBranch ? this.#branches.senderOf(readSendingBranch(command)) : 0;
+      if (message !== null) this.#topics.publish(message, Infinity, from);
       return;
     }
     const message = readMessage(record, { position, destination, deadLetter: null });

@@ -318,6 +318,14 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#getOrCreateDispatch(destination).inFlight.startSettlement(null, position, comesBack);
   }
 
+  /** Like `startSettlement`, for one that an earlier master has started. Call it before any node has attached. */
+  markSettling(destination: string, position: number): void {
+    const list = this.#state.queues.get(destination)?.list;
+    if (list?.find(position) !== true) return;
+    const { inFlight } = this.#getOrCreateDispatch(destination);
+    if (list.find(position) && list.holder === noHolder) inFlight.markSettling();
+  }
+
   /** The client has settled deliveries of the consumer. `isLate`: a timeout had already taken one of them back. */
   noteSettlement(consumer: DispatchConsumer, isLate: boolean): void {
     const { ackTimeout, connection, lastSettled } = consumer;

@@ -28,7 +28,7 @@ const unseenMax = 100_000;
  * An ACK or NACK takes two steps. `startSettlement` runs when the master proposes it, and frees the consumer's prefetch
  * window at once. When the log has applied it, one of the `handle…` methods gets the outcome. There are two side paths:
  * a late ACK takes a ready message straight to settling, and a held message that its node cannot read is set aside for
- * a while (`handleUndeliverable`).
+ * a while (`handleUndeliverable`). A message that a prepared branch has acknowledged is settling until the decision.
  *
  * ## Arguments that name a message
  *
@@ -173,9 +173,15 @@ export class InFlightMessages {
       this.releaseIfIdle();
       return false;
     }
+    this.markSettling();
+    return true;
+  }
+
+  /** Takes the ready message that the list has just found straight to settling. */
+  markSettling(): void {
+    const { list } = this.#queue;
     this.#add(list.found, null);
     list.noteDelivery(settledByOther, list.deliveryNumber);
-    return true;
   }
 
   /** Reverts `startSettlement` for a settlement that was not proposed. */

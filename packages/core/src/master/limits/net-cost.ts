@@ -21,6 +21,8 @@ import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/str
 import { findNamesake, isScheduleMessage, isScheduleRemoval } from '../../schedule/schedule.ts';
 import { Cost } from '../../state/limits/cost-account.ts';
 import {
+  branchHeapBytes,
+  branchSendHeapBytes,
   declarationBytesOf,
   keyBytesOf,
   keyIndexBytes,
@@ -191,6 +193,12 @@ export class NetCost {
     const nameBytes = scheduleNameBytesOf(scheduleKeyOf(destination, schedule.named!.name));
     for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
     return true;
+  }
+
+  /** Adds the memory for a branch that prepares the messages so far. */
+  addBranch(sends: number): void {
+    for (const cost of [this.all, this.#hostOf(this.destination)])
+      if (cost !== null) cost.heapBytes += branchHeapBytes + sends * branchSendHeapBytes;
   }
 
   /** Subtracts messages that leave a queue for good. */

@@ -82,8 +82,9 @@ export class QueueLimits {
     const consumers = this.#consumers();
     const stored = consumers.countForLimits(queue, policy);
     const inFlight = this.#inFlight.get(queue) ?? nothing;
-    let messages = stored.messages + inFlight.messages + added.messages;
-    let bytes = stored.bytes + inFlight.bytes + added.bytes;
+    const prepared = this.#state.branches.amountFor(queue) ?? nothing;
+    let messages = stored.messages + inFlight.messages + prepared.messages + added.messages;
+    let bytes = stored.bytes + inFlight.bytes + prepared.bytes + added.bytes;
     if (!policy.countUnacknowledged && (messages > maxMessages || bytes > maxBytes)) {
       // With this policy, messages that consumers hold do not count. After a fail-over, the clients of a node that has
       // yet to attach may hold all of the queue's messages, so nothing is refused.

@@ -18,6 +18,7 @@ import type { EdgeConnection } from './edge-connection.ts';
 import type { Timekeeping } from '../time/timekeeping.ts';
 import type { ProposalAcceptance } from './sequence-proposals.ts';
 import type { MasterContext } from '../master-context.ts';
+import type { BranchSender } from '../branches/branch-sender.ts';
 
 /** A queue with messages gets this many consumers although memory is short. */
 const consumersWhenShortMax = 8;
@@ -29,6 +30,7 @@ export interface NodeMessageParts {
   readonly requests: ConsumerRequests;
   readonly clientIds: ClientIds;
   readonly grants: Grants;
+  readonly branchSender: BranchSender;
   readonly sendLimits: SendLimits;
   readonly timekeeping: Timekeeping;
 }
@@ -209,6 +211,9 @@ export class NodeMessageHandler {
   /** Like `#propose`. The master first adds to each topic message of the transaction the queues that get it. */
   #commit(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'commit' }>): ProposalAcceptance {
     if (this.#parts.receiver.isUndecided(attachedNode, [message.session])) return 'later';
+    // The messages of a branch precede the entry that answers its commit, so that they are in their queues by then.
+    const commitsBranch = message.branch?.action === 'commit' && message.number === attachedNode.number + 1;
+    if (commitsBranch && !this.#parts.branchSender.commit(message.branch)) return 'later';
     const commands = this.#context.router.routeParts(attachedNode.epoch, message);
     if (commands === null) return 'later';
     const routed = commands === message.commands ? message : { ...message, commands };

@@ -20,9 +20,12 @@ import {
   noteRefused,
 } from '../../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
-import { predecessorRefused, notUnacknowledged } from '../../model/refusals.ts';
+import { predecessorRefused, notUnacknowledged, tooManyBranches } from '../../model/refusals.ts';
 import type { SettlementWriter } from '../queues/settlement-writer.ts';
 import type { CostAdmission } from '../limits/admission.ts';
+import { branchesPerOwnerMax, isPreparing } from '../../model/branches.ts';
+import type { BranchOrder } from '../../model/branches.ts';
+import { writeBranchOrder } from '../../model/commands/branches.ts';
 
 type Propose = Extract<NodeMessage, { type: 'propose' }>;
 type Settle = Extract<NodeMessage, { type: 'settle' }>;
@@ -123,10 +126,10 @@ export class SequenceProposals {
     return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, settling, waitMs);
   }
 
-  /** Commits the whole transaction, or refuses it as a whole. */
+  /** Commits or prepares the whole transaction, or refuses it as a whole. */
   commit(
     attachedNode: AttachedNode,
-    { number, session, lastCompleted, commands: all, groups }: Commit,
+    { number, session, lastCompleted, commands: all, groups, branch, sender }: Commit,
   ): ProposalAcceptance {
     // Each SEND of the transaction has a number, and its end has the next one.
     const last = number + all.length;
@@ -140,7 +143,7 @@ export class SequenceProposals {
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
     const refusal = attachedNode.isRefused(session)
       ? refusalBehind(attachedNode, session)
-      : this.#admitTransaction(commands, groups);
+      : this.#admitTransaction(commands, groups, branch);
     if (refusal !== null) return this.#refuse(attachedNode, session, last, refusal, lastCompleted);
     const settling: SettlementGroup[] = [];
     for (const group of groups) {
@@ -153,7 +156,9 @@ export class SequenceProposals {
       return this.#refuse(attachedNode, session, last, notUnacknowledged(), lastCompleted);
     }
     this.#scratch.clear();
-    writeSequencedHead(this.#scratch, attachedNode.epoch, last, commandType.transactionEnd);
+    const { transactionEnd, branchEnd } = commandType;
+    writeSequencedHead(this.#scratch, attachedNode.epoch, last, branch === undefined ? transactionEnd : branchEnd);
+    if (branch !== undefined) writeBranchOrder(this.#scratch, { ...branch, sender, timeMs: this.#dispatcher.now() });
     this.#scratch.number(all.length);
     for (const group of groups) {
       this.#writer.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
@@ -253,10 +258,18 @@ export class SequenceProposals {
   }
 
   /** Reserves the room for the transaction's SENDs, less what its ACKs free. Null: it is admitted. */
-  #admitTransaction(commands: readonly Uint8Array[], groups: readonly SettlementGroup[]): Refusal | null {
+  #admitTransaction(
+    commands: readonly Uint8Array[],
+    groups: readonly SettlementGroup[],
+    branch: BranchOrder | undefined,
+  ): Refusal | null {
+    const prepares = branch !== undefined && isPreparing(branch);
+    if (prepares && this.#state.branches.countOf(branch) >= branchesPerOwnerMax) return tooManyBranches();
     if (commands.length === 0) return null;
     const cost = this.#limits.costOf(commands);
     if ('code' in cost) return cost;
+    // A worker must be able to drain a queue in a full broker, so a branch with acknowledgements pays only later.
+    if (prepares && groups.length === 0) cost.addBranch(commands.length);
     for (const { destination, positions, outcome } of groups)
       if (outcome === 'ack' || outcome === 'discard') cost.addRemovals(destination, positions);
     const refusal = this.#limits.admit(cost);

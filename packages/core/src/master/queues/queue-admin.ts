@@ -20,6 +20,8 @@ import { importTargetOf, MessageImport } from '../recovery/message-import.ts';
 import { hostRemovedCommand, settingsCommand } from '../../state/settings-history.ts';
 import type { SettingsRevision } from '../../state/settings-history.ts';
 import type { MasterContext } from '../master-context.ts';
+import type { OperatorAction } from '../../model/branches.ts';
+import { writeBranchDecision } from '../../model/commands/branches.ts';
 
 /** Selects messages, in the order in which they were sent. */
 export interface MessageSearch {
@@ -306,6 +308,12 @@ export class QueueAdmin {
   /** Pauses a link under any master, or (`on` false) resumes it. Needs the feature `pausedLinks`. */
   pauseLink(link: string, on: boolean): ProposedAdminWork | null {
     const through = this.#context.proposer.propose([pauseLinkCommand(link, on)]);
+    return through === null ? null : { messages: 0, through };
+  }
+
+  /** Decides the branch at that position in place of its manager, or forgets such a decision. */
+  decideBranch(branch: number, action: OperatorAction): ProposedAdminWork | null {
+    const through = this.#context.proposer.proposeOne((out) => writeBranchDecision(out, branch, action));
     return through === null ? null : { messages: 0, through };
   }
 

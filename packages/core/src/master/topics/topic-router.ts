@@ -11,6 +11,7 @@ import {
   encodeMissingRoute,
   encodeTopicRoute,
   readRouteTopic,
+  selectRoutedQueues,
 } from '../../model/destinations/topic-route.ts';
 import type { Message } from '../../model/effects.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
@@ -93,6 +94,20 @@ export class TopicRouter {
     if (!options.hasQueueLimits()) return route;
     const isStored = route !== null || state.links.needsStored(topic, message.attributes?.persistence !== 'no');
     return isStored ? this.#withoutFull(topic, route, message, state.links.brokersFor(topic), mayRefuse) : null;
+  }
+
+  /**
+   * Returns the route of a prepared message that is sent now. Its limits were checked when it got `route`, but queues
+   * may have been bound since, and their selectors must see it.
+   */
+  renewRoute(route: string, message: Message, sender: string): string {
+    const bound = [...this.#ports.state.declarations.matching(readRouteTopic(route))];
+    const selected = new Set(
+      bound.filter((source) => this.#selects(source, message, sender)).map(({ queue }) => queue),
+    );
+    const rejected = bound.map(({ queue }) => queue).filter((queue) => !selected.has(queue));
+    const newlyRejected = rejected.length === 0 ? rejected : selectRoutedQueues(route, rejected);
+    return newlyRejected.length === 0 ? route : encodeMissingRoute(route, newlyRejected);
   }
 
   /** Like `route`, for a message that a link has brought for these brokers. */

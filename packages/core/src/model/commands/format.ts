@@ -67,6 +67,12 @@ export const commandType = {
   forgetHashedIds: 191,
   /** A virtual host and a time: see `IncomingPort.reportGap`. It changes no state. Needs feature level 11. */
   linkGap: 192,
+  /** Like `transactionEnd`, after a manager's order for a branch. Only in a sequence. Needs feature level 11. */
+  branchEnd: 200,
+  /** An operator's decision about a branch. Needs feature level 11. */
+  decideBranch: 201,
+  /** A message of a committed branch: its position, that of the message's record, and an `enqueue`. Needs feature level 11. */
+  branchSend: 202,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */
@@ -80,6 +86,7 @@ export type SequencedType = (typeof commandType)[
   | 'settle'
   | 'transactionPart'
   | 'transactionEnd'
+  | 'branchEnd'
   | 'temporary'];
 
 /**

@@ -4,6 +4,7 @@ import { readAttributes } from './attributes.ts';
 import { commandType, commandVersion } from './format.ts';
 import { findUnknownOutcome } from './settlements-reader.ts';
 import { innerType } from './sequenced.ts';
+import { readBranchOrder } from './branches.ts';
 
 /** Summary of a command, for offline tools. */
 export interface CommandSummary {
@@ -25,6 +26,8 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.settle]: 'settlement',
   [commandType.transactionPart]: 'part',
   [commandType.transactionEnd]: 'end',
+  [commandType.branchEnd]: 'end',
+  [commandType.decideBranch]: 'care',
   [commandType.importEnd]: 'end',
   [commandType.localImportEnd]: 'end',
   [commandType.openSequence]: 'sequence',
@@ -74,7 +77,8 @@ export function inspectCommand(command: Uint8Array): CommandSummary | null {
       readAttributes(input);
       return { kind, queue: withoutRoute(decodeText(input.prefixed())), isSettling: false };
     }
-    if (type === commandType.transactionEnd) input.number();
+    if (type === commandType.branchEnd) readBranchOrder(input);
+    if (type === commandType.transactionEnd || type === commandType.branchEnd) input.number();
     else if (kind !== 'settlement') return { kind, queue: null, isSettling: false };
     const isSettling = input.at < input.end;
     // The positions are not listed: a damaged run may have billions of them.

@@ -3,8 +3,9 @@ import { commandType, commandVersion, isTakeOver } from './format.ts';
 
 /** True for types that are followed by two numbers and the type of an inner command. */
 function hasInner(type: number): boolean {
-  const { sequenced, published, publishedToAll, fire, copy } = commandType;
-  return type === sequenced || type === published || type === publishedToAll || type === fire || type === copy;
+  const { sequenced, published, publishedToAll, fire, copy, branchSend } = commandType;
+  if (type === sequenced || type === published || type === publishedToAll) return true;
+  return type === fire || type === copy || type === branchSend;
 }
 
 /** Returns the type of the inner command, or `type` if there is none. `type` has just been read. */

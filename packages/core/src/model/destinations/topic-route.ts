@@ -24,7 +24,7 @@ export function encodeEmptyRoute(topic: string): string {
   return joinComposite([topic, exclusionMark]);
 }
 
-/** Adds `,!QUEUE` to a topic route of any form, for each forward queue that is too full to receive the message. */
+/** Adds `,!QUEUE` to a topic route of any form, for each queue that does not receive the message after all. */
 export function encodeMissingRoute(route: string, queues: readonly string[]): string {
   return joinComposite([route, ...queues.map((queue) => exclusionMark + queue)]);
 }
@@ -81,7 +81,7 @@ export function selectRoutedQueues(route: string, all: readonly string[]): reado
   const named = splitComposite(route).slice(1);
   if (named[0] === exclusionMark) {
     const chosen = new Set(named);
-    return all.filter((queue) => chosen.has(queue));
+    return all.filter((queue) => chosen.has(queue) && !chosen.has(exclusionMark + queue));
   }
   const excluded = new Set(named);
   return all.filter((queue) => !excluded.has(exclusionMark + queue));

@@ -2,6 +2,8 @@ import { defaultHost, hostOf, isRetainedQueue } from '@lockstep/kernel';
 
 import type { Declaration } from '../../model/declarations.ts';
 import {
+  branchHeapBytes,
+  branchSendHeapBytes,
   declarationBytesOf,
   forwardHeapBytes,
   forwardRecordHeapBytes,
@@ -138,6 +140,18 @@ export class CostAccount {
   addUnqueued(destination: string, sign: 1 | -1, size: number): void {
     this.all.addUnqueued(sign, 0);
     this.ofHost(hostOf(destination)).addUnqueued(sign, sign * size);
+  }
+
+  addBranch(host: string, sign: 1 | -1): void {
+    for (const cost of [this.all, this.ofHost(host)]) cost.heapBytes += sign * branchHeapBytes;
+  }
+
+  /** Counts a message that a prepared branch will send. */
+  addBranchSend(host: string, sign: 1 | -1, size: number): void {
+    for (const cost of [this.all, this.ofHost(host)]) {
+      cost.addMessages(sign, sign * size, recordOverheadBytes, 0);
+      cost.heapBytes += sign * branchSendHeapBytes;
+    }
   }
 
   /** The binding of a topic's own stream ends with the stream's last message, so it belongs to the streams. */

@@ -63,6 +63,9 @@ export const forwardHeapBytes = 8;
 export const forwardRecordHeapBytes = 48;
 /** An entry of `ForwardWays`. */
 export const forwardWayHeapBytes = 168;
+/** An open branch, and each of its messages. */
+export const branchHeapBytes = 1536;
+export const branchSendHeapBytes = 128;
 /** An entry of `PendingCopies`. */
 export const unqueuedHeapBytes = 256;
 /**

@@ -122,13 +122,14 @@ export class MessageCommands {
   }
 
   /**
-   * Ends a transaction, and returns its parts. Null: the transaction has no effect, because it is incomplete or a
-   * message that it settles is gone.
+   * Takes the parts of a transaction that ends. `input` then stands at its settlements. Null: the transaction has no
+   * effect, because it is incomplete or not `isAllowed`, or because a message that it settles is gone.
    */
-  endTransaction(
+  takeParts(
     sequence: ProposalSequenceState | null,
     position: LogPosition,
     input: ByteReader,
+    isAllowed: boolean = true,
   ): readonly TransactionPart[] | null {
     const count = input.number();
     const parts = this.#state.transactions.take(sequence);
@@ -141,11 +142,20 @@ export class MessageCommands {
     this.#missingCounter.count = 0;
     readSettlements(input, this.#names, this.#missingCounter);
     input.at = settlementsAt;
-    if (this.#missingCounter.count > 0 || !isWhole) {
-      this.#settler.refuse(input, this.#names, sequence !== null);
-      this.#state.transactions.release(parts);
-      return null;
-    }
+    if (this.#missingCounter.count === 0 && isWhole && isAllowed) return parts;
+    this.#settler.refuse(input, this.#names, sequence !== null);
+    this.#state.transactions.release(parts);
+    return null;
+  }
+
+  /** Ends a transaction, and returns its parts. Null: see `takeParts`. */
+  endTransaction(
+    sequence: ProposalSequenceState | null,
+    position: LogPosition,
+    input: ByteReader,
+  ): readonly TransactionPart[] | null {
+    const parts = this.takeParts(sequence, position, input);
+    if (parts === null) return null;
     readSettlements(input, this.#names, this.#settler);
     return parts.map((part) => {
       const { destination, timestampMs, attributes } = part;

@@ -12,6 +12,7 @@ import { noTraits } from '../messages/message-traits.ts';
 import type { MessageStore } from '../messages/message-store.ts';
 import type { PendingCopies } from '../messages/pending-copies.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
+import type { HeldMessages } from '../../model/branches.ts';
 
 /**
  * Carries out settlements. The settlement of a missing message is ignored, because the message was settled meanwhile.
@@ -41,6 +42,17 @@ export class Settler implements SettlementSink {
   refuse(input: ByteReader, names: DestinationNames, sequenced: boolean): void {
     this.#refusing = sequenced ? 'sequenced' : 'yes';
     readSettlements(input, names, this);
+    this.#refusing = 'no';
+  }
+
+  /** Ends the settlements of a prepared branch. `unchanged`: as for a refused transaction. */
+  settleHeld(held: readonly HeldMessages[], outcome: 'ack' | 'requeue' | 'unchanged'): void {
+    this.#refusing = outcome === 'unchanged' ? 'sequenced' : 'no';
+    for (const { queue, positions } of held) {
+      if (outcome === 'ack') this.group(queue, outcomeCode.ack, null, 0, 'acknowledged');
+      else this.group(queue, outcomeCode.requeue, null, 0, null);
+      for (const position of positions) this.position(position);
+    }
     this.#refusing = 'no';
   }
 

@@ -19,6 +19,7 @@ export type SessionBroker = Pick<
   | 'isStream'
   | 'scheduleDigestOf'
   | 'findTemporary'
+  | 'branches'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -41,6 +42,10 @@ export class HostBroker implements SessionBroker {
 
   get appliedPosition(): number {
     return this.#broker.appliedPosition;
+  }
+
+  get branches(): BrokerPort['branches'] {
+    return this.#broker.branches;
   }
 
   readonly toCanonical = (plain: string): string => {

@@ -1,18 +1,27 @@
-import { notUnacknowledged } from '@lockstep/core';
-import { quoteForError } from '@lockstep/kernel';
+import { notUnacknowledged, splitComposite } from '@lockstep/core';
+import type { BranchOrder } from '@lockstep/core';
+import { isScheduleCommandTopic, quoteForError } from '@lockstep/kernel';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../../codec/index.ts';
 import type { SessionContext } from '../session-context.ts';
+import { BranchHandler, branchHeaders } from './branch-handler.ts';
+import type { BranchStep } from './branch-handler.ts';
 
 /** Handles BEGIN, COMMIT and ABORT (STOMP 1.2, BEGIN, COMMIT, ABORT). */
 export class TransactionHandler {
   /** The ERROR for a refused COMMIT, which the session still owes its client: see `#refuseRepetition`. */
   owedError: FrameError | null = null;
   readonly #context: SessionContext;
+  /** Null until the client uses two-phase commit. */
+  #branches: BranchHandler | null = null;
 
   constructor(context: SessionContext) {
     this.#context = context;
+  }
+
+  get branches(): BranchHandler {
+    return (this.#branches ??= new BranchHandler(this.#context));
   }
 
   begin(frame: Frame): FrameError | null {
@@ -39,8 +48,36 @@ export class TransactionHandler {
   }
 
   commit(frame: Frame): FrameError | null {
+    const { servesBranches = false } = this.#context.limits;
+    const step = servesBranches ? (frame.header(branchHeaders.step) as BranchStep | undefined) : undefined;
+    if (step !== undefined && step !== 'prepare' && step !== 'prepareOnce') return this.branches.handle(frame, step);
     const transaction = this.#findNamed(frame);
     if (transaction instanceof FrameError) return transaction;
+    const refusal = this.#findRefusal(transaction);
+    if (refusal !== null) return refusal;
+    if (step !== undefined) return this.#prepare(frame, transaction, step);
+    if (transaction.wouldRepeatSends) return this.#refuseRepetition(frame, transaction);
+    const denied = this.#findForbidden(transaction);
+    if (denied !== null) return denied;
+    if (!transaction.isEmpty) return this.#submit(frame, transaction);
+    this.#context.transactions.end(transaction);
+    return this.#context.writeReceiptInOrder(frame);
+  }
+
+  /** A void ACK refuses a branch even without SENDs, because other resources have the results of its message. */
+  #prepare(frame: Frame, transaction: Transaction, action: 'prepare' | 'prepareOnce'): FrameError | null {
+    if (transaction.hasVoidSettlement) return repetitionRefused();
+    if (transaction.sends.some(({ destination }) => splitComposite(destination).some(isScheduleCommandTopic)))
+      return new FrameError({
+        code: 'unsupported',
+        message: 'Send commands for the scheduler outside XA transactions',
+      });
+    const refusal = this.branches.refusePreparing() ?? this.#findForbidden(transaction);
+    return refusal ?? this.#submit(frame, transaction, this.branches.orderOf(frame, action));
+  }
+
+  /** Returns what has happened before the COMMIT that makes it fail. */
+  #findRefusal(transaction: Transaction): FrameError | null {
     const { refusal } = transaction;
     if (refusal !== null) return refusal.with({ message: `COMMIT: ${refusal.message}` });
     if (transaction.invalidatedBy !== null) {
@@ -53,13 +90,10 @@ export class TransactionHandler {
         isTemporary: true,
       });
     }
-    if (transaction.wouldRepeatSends) return this.#refuseRepetition(frame, transaction);
-    const denied = this.#findForbidden(transaction);
-    if (denied !== null) return denied;
-    if (transaction.isEmpty) {
-      this.#context.transactions.end(transaction);
-      return this.#context.writeReceiptInOrder(frame);
-    }
+    return null;
+  }
+
+  #submit(frame: Frame, transaction: Transaction, branch?: BranchOrder): null {
     const { sends, declarations } = transaction;
     const settlements = transaction.settlements();
     const where = `transaction ${transaction.id}`;
@@ -67,9 +101,10 @@ export class TransactionHandler {
     const token = this.#context.unanswered.add('COMMIT', where, receipt, transaction.bytes, receipt === undefined);
     const { completions } = this.#context;
     if (completions === null || transaction.settlesCumulatively) transaction.endSettlements(true);
-    else completions.set(token, transaction.awaitOutcome());
+    else if (branch === undefined) completions.set(token, transaction.awaitOutcome());
+    else completions.set(token, this.branches.awaitPrepared(branch, transaction.awaitOutcome()));
     const request = { type: 'commit', session: this.#context.id, token, sends, settlements } as const;
-    this.#context.broker.submit(declarations === null ? request : { ...request, declarations });
+    this.#context.broker.submit({ ...request, ...(declarations && { declarations }), ...(branch && { branch }) });
     this.#context.transactions.end(transaction);
     return null;
   }
@@ -83,11 +118,7 @@ export class TransactionHandler {
    * message, or asks for a receipt.
    */
   #refuseRepetition(frame: Frame, transaction: Transaction): FrameError | null {
-    const refusal = new FrameError({
-      code: 'rolled-back',
-      message: `COMMIT: ${notUnacknowledged().message}`,
-      isTemporary: true,
-    });
+    const refusal = repetitionRefused();
     // If the transaction also has valid ACKs, the ERROR cannot wait. The client believes these messages settled, and
     // only the end of the session returns them.
     if (frame.header('receipt') !== undefined || !transaction.settlesNothing) return refusal;
@@ -152,4 +183,8 @@ export class TransactionHandler {
     if (id === undefined) return missingHeader(command, 'transaction', frame.version);
     return this.#context.transactions.find(command, id);
   }
+}
+
+function repetitionRefused(): FrameError {
+  return new FrameError({ code: 'rolled-back', message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
 }

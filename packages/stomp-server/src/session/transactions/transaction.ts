@@ -77,6 +77,10 @@ export class Transaction {
     return this.#hasVoidSettlement && this.sends.length > 0;
   }
 
+  get hasVoidSettlement(): boolean {
+    return this.#hasVoidSettlement;
+  }
+
   get settlesCumulatively(): boolean {
     return this.#settled.some(({ held }) => held[0]?.subscription.isCumulative === true);
   }

@@ -1,0 +1,63 @@
+import type { Timer } from '@lockstep/kernel';
+
+import type { CommandHead } from '../codec/layouts.ts';
+import type { JmsContext } from '../session/jms-context.ts';
+
+/** How long the answer to an END is held back, and how soon after it a live manager goes on. */
+const probeMs = 250;
+
+/**
+ * Finds out whether a branch that has ended right after a reconnect is a replayed one. Nothing in the commands says so.
+ * But an application waits for the answer to END, and its manager then goes on at once, while a replay waits for
+ * nothing. So that answer is held back for a moment:
+ *
+ *   the PREPARE, commit or rollback arrives     the branch is
+ *   before the answer                           replayed
+ *   right after the answer                      new, and the replay is over
+ *   later, or never                             replayed, or so slow that it passes for replayed
+ */
+export class ReplayProbe {
+  readonly #context: JmsContext;
+  readonly #onReplayed: () => void;
+  /** The ENDs without an answer. Each session that has joined the branch sends one. */
+  #withheld: CommandHead[] = [];
+  #timer: Timer | null = null;
+
+  constructor(context: JmsContext, onReplayed: () => void) {
+    this.#context = context;
+    this.#onReplayed = onReplayed;
+  }
+
+  withhold({ commandId, responseRequired }: CommandHead): void {
+    if (this.#withheld.push({ commandId, responseRequired }) > 1) return;
+    const { clock } = this.#context;
+    this.cancel();
+    this.#timer = clock.setTimer(probeMs, () => {
+      this.#answer();
+      this.#timer = clock.setTimer(probeMs, () => this.#runAsWork(this.#onReplayed));
+      this.#context.onWork();
+    });
+  }
+
+  /** The command that follows END has arrived. */
+  finish(): void {
+    this.cancel();
+    if (this.#withheld.length === 0) return this.#context.restoration.end();
+    this.#answer();
+    this.#onReplayed();
+  }
+
+  cancel(): void {
+    this.#timer?.cancel();
+  }
+
+  #answer(): void {
+    for (const command of this.#withheld) this.#context.client.answer(command);
+    this.#withheld = [];
+  }
+
+  #runAsWork(work: () => void): void {
+    work();
+    this.#context.onWork();
+  }
+}
