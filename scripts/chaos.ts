@@ -25,7 +25,6 @@ import {
 } from '@lockstep/test/chaos';
 import type { BrokenBuild, Nemesis, Scenario, System } from '@lockstep/test/chaos';
 import { buildReleased, newestRelease, SimRandom } from '@lockstep/test/harness';
-import type { ReleasedVersion } from '@lockstep/test/harness';
 
 import { commandOf, list, Option, positiveNumber, print, wholeNumber } from './shared/command-line.ts';
 
@@ -91,11 +90,9 @@ if (names.includes('clock') && !hasFakeTime())
 const needsNames = options.nemesis?.includes('lookups') === true;
 if (needsNames && options.setup === 'plain') program.error('error: the fault `lookups` needs --setup secured');
 for (const name of missingPackages()) print(`one of the clients is missing: install \`${name}\` to include it`);
-const upgradedReleases: readonly ReleasedVersion[] = options.witness ? [newestRelease] : [newestRelease, '0.2.0'];
-/** The versions with which runs begin, in turn. */
-const releases = names.includes('upgrade') && !options.old && !hasJms ? upgradedReleases : [];
+const mayUpgrade = names.includes('upgrade') && !options.old && !hasJms;
 // The first build takes some time.
-for (const version of releases) await buildReleased(version);
+if (mayUpgrade) await buildReleased(newestRelease);
 
 /** Fails now rather than after the first run. */
 function openResults(): ResultsFile {
@@ -158,8 +155,8 @@ function lockstepJob(seed: number): Job {
   const secured = options.setup === undefined ? needsNames || seed % 2 === 1 : options.setup === 'secured';
   // Runs with upgrades begin with a released version, because a broker that has used the current feature level cannot
   // go back to one.
-  const upgrades = releases.length > 0 && (options.nemesis !== undefined || (!secured && seed % 4 === 0));
-  const released = releases[Math.floor(seed / 4) % releases.length]!;
+  const upgrades = mayUpgrade && (options.nemesis !== undefined || (!secured && seed % 4 === 0));
+  const released = newestRelease;
   const setup = {
     hasFakeClocks: names.includes('clock'),
     edits: broken?.edits ?? [],

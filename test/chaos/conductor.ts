@@ -81,8 +81,7 @@ async function play(system: System, { workload, faults, sweep }: Act, run: Run):
     end = await drain(system, run);
   }
   for (const what of end.leftovers) history.add({ type: 'leftOver', what });
-  if (end.leftovers.length === 0 && history.events.some(({ type }) => type === 'countsBegan'))
-    await system.counts!.record(clients.queues, history);
+  if (end.leftovers.length === 0) await system.counts!.record(clients.queues, history);
 }
 
 /** Resolves when all messages have arrived and the broker is empty, or when nothing arrives any more. */
@@ -117,21 +116,14 @@ function hasAllMessages({ events }: History): boolean {
   return !hasPending(records) && findMissed(records).length === 0;
 }
 
-/**
- * Records changes of the master, expired leases and the beginning of the counts. Returns a function that ends the
- * recording.
- */
+/** Records changes of the master, and expired leases. Returns a function that ends the recording. */
 function watchNodes(system: System, history: History): () => Promise<void> {
   const stopping = new AbortController();
   const { signal } = stopping;
   let last: string | null | undefined;
-  let isCounting = false;
+  if (system.counts !== undefined) history.add({ type: 'countsBegan' });
   const over = (async () => {
     while (!signal.aborted) {
-      if (!isCounting && (await system.counts?.haveBegun()) === true) {
-        isCounting = true;
-        history.add({ type: 'countsBegan' });
-      }
       const node = (await system.master?.()) ?? null;
       if (node !== last) history.add({ type: 'master', node });
       last = node;

@@ -240,18 +240,13 @@ if (mayMount() && !isShortRun) {
     await overfillSmallDisk(t, 128, 0, { build: await buildReleased('0.10.0') });
   });
 
-  t.test('slaves of version 0.9.0 are kept from ending, too', async (t) => {
-    const build = await buildReleased('0.9.0');
-    await enlargeFirstDisk(t, { launch: (id) => (id === 'a' ? {} : { build }) });
-  });
-
-  t.test('a slave catches up with a master of version 0.9.0', async (t) => {
-    const build = await buildReleased('0.9.0');
+  t.test('a slave catches up with a master of version 0.10.0', async (t) => {
+    const build = await buildReleased('0.10.0');
     await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) });
   });
 
-  t.test('a slave that has begun to delete the old backlog goes back to version 0.9.0', async (t) => {
-    const build = await buildReleased('0.9.0');
+  t.test('a slave that has begun to delete the old backlog goes back to version 0.10.0', async (t) => {
+    const build = await buildReleased('0.10.0');
     await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) }, (slave) => {
       slave.launch = { build };
       // That version needs room for what is left of the old backlog, too.

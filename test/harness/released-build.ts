@@ -11,7 +11,7 @@ import { isShortRun } from '@lockstep/testkit';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** The commits of the released versions. Later versions must open their data, and run beside them in one cluster. */
+/** The commits of the released versions. Later versions must open their data, and run beside the newest one. */
 export const releasedCommits = {
   '0.1.0': 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28',
   '0.2.0': '5d1684d3dc6edbaa5a2dfda761c9b87471da1dea',

@@ -1,9 +1,8 @@
 import { BrokerNode } from '@lockstep/node';
-import { supportedLevels } from '@lockstep/raft-log';
 import type { BrokerNodeOptions } from '@lockstep/node';
 import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Address, BrokerId, Disk, Logger, NodeId } from '@lockstep/kernel';
-import { isJoint, LogDamageError, membersOf } from '@lockstep/raft-log';
+import { isJoint, LogDamageError, membersOf, supportedLevels } from '@lockstep/raft-log';
 import type { Configuration } from '@lockstep/raft-log';
 import type { EventOwner, SimHost, SimProcess, SimWorld } from '@lockstep/testkit';
 

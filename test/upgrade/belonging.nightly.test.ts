@@ -6,14 +6,14 @@ import t from 'tap';
 
 import { outliveRemovedNode, SecuredBroker, summarize } from '../cluster/secured-broker.ts';
 import { lockstep } from '../harness/commands.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
-const build = await buildReleased('0.6.0');
+const build = await buildReleased(newestRelease);
 
 for (const released of ['d', 'e'])
   t.test(
-    `no member is told that it is out if the ${released === 'd' ? 'stale' : 'removed'} node runs 0.6.0`,
+    `no member is told that it is out if the ${released === 'd' ? 'stale' : 'removed'} node runs ${newestRelease}`,
     async (t) => {
       const broker = await SecuredBroker.start(t, { nodes: 5, launch: (id) => (id === released ? { build } : {}) });
       await outliveRemovedNode(t, broker);
@@ -21,7 +21,7 @@ for (const released of ['d', 'e'])
   );
 
 for (const released of ['d', 'abc'])
-  t.test(`a node that was down learns of its removal, with 0.6.0 on ${released}`, async (t) => {
+  t.test(`a node that was down learns of its removal, with ${newestRelease} on ${released}`, async (t) => {
     const broker = await SecuredBroker.start(t, { nodes: 4, launch: (id) => (released.includes(id) ? { build } : {}) });
     const d = broker.node('d');
     await broker.stop([d]);

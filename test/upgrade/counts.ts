@@ -37,8 +37,7 @@ export function accountOf(entered: number, acknowledged: number): QueueAccount {
 export async function askAccount(cluster: ProcessCluster): Promise<QueueAccount | null> {
   const answer = await cluster.ask(cluster.nodes[0]!, '/api/v1/queues/counted');
   const { account = null } = (await answer.json()) as { readonly account?: QueueAccount | null };
-  // A master up to version 0.6.0 does not know the reason `outdated`.
-  return account && { ...account, left: { ...account.left, outdated: account.left.outdated ?? 0 } };
+  return account;
 }
 
 /** Checks the account of that queue on every node. */

@@ -2,11 +2,8 @@ import type { QueueStatus } from '@lockstep/core';
 import t from 'tap';
 
 import { Network } from '../federation/network.ts';
-import type { ProcessNode } from '../harness/process-cluster.ts';
-import { lockstep } from '../harness/program-runs.ts';
-import type { Launch } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
-import { buildReleased, isBefore, testedReleases } from '../harness/released-build.ts';
+import { buildReleased, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const queue = '/forward/branch';
@@ -14,11 +11,9 @@ const queue = '/forward/branch';
 const [batchMessages, padding] = [10, ' '.repeat(20_000)];
 const settings = { journal: { snapshotBytes: '64KiB' } };
 
-/** From this release on, the backlog for a linked broker is a queue that an operator can change. */
-const firstWithQueues = '0.6.0';
-
+// Before 0.6.0, the backlog for a linked broker was not a queue.
 for (const version of new Set(['0.5.0', ...testedReleases] as const))
-  t.test(`the backlog of a hub of ${version} reaches its old branch, through an upgrade and a rollback`, async (t) => {
+  t.test(`the backlog of a hub of ${version} reaches its branch after an upgrade`, async (t) => {
     const released = { build: await buildReleased(version) };
     const network = await Network.start([
       { name: 'hub', nodes: 3, launch: released, settings },
@@ -26,7 +21,6 @@ for (const version of new Set(['0.5.0', ...testedReleases] as const))
     ]);
     t.teardown(async () => network.stop(!t.passing()));
     const [hub, branch] = [network.broker('hub'), network.broker('branch')];
-    const [a, b, c] = hub.nodes as [ProcessNode, ProcessNode, ProcessNode];
     const [sent, received]: [string[], string[]] = [[], []];
     const send = async (bodies: readonly string[], lines = ''): Promise<void> => {
       const producer = await RawClient.connected((await hub.settled()).stompPort);
@@ -37,17 +31,6 @@ for (const version of new Set(['0.5.0', ...testedReleases] as const))
     };
     const sendBatch = async (): Promise<void> =>
       send(Array.from({ length: batchMessages }, () => `${sent.push(`${sent.length + 1}`)}`));
-    const replace = async (node: ProcessNode, launch: Launch): Promise<void> => {
-      await hub.kill(node, 'SIGTERM');
-      node.launch = launch;
-      hub.revive(node);
-      await hub.connected();
-    };
-    const lead = async (node: ProcessNode): Promise<unknown> =>
-      until(`${node.id} to be the master`, async () => {
-        await lockstep('transfer', node.id, '--admin', `127.0.0.1:${node.adminPort}`);
-        return (await hub.settled()) === node;
-      });
     /** Reads until the hub has no message left, and stops the branch. */
     const visit = async (): Promise<void> => {
       if (!branch.isRunning(branch.nodes[0]!)) branch.revive(branch.nodes[0]!);
@@ -71,23 +54,12 @@ for (const version of new Set(['0.5.0', ...testedReleases] as const))
 
     await visit();
     await sendBatch();
-    await replace(a, {});
-    await lead(a);
-    await sendBatch();
-    t.ok((await network.depth('hub', queue)) >= sent.length, 'the new master shows the queue');
-    if (isBefore(version, firstWithQueues)) {
-      const { stderr } = await lockstep('purge', queue, '--admin', `127.0.0.1:${a.adminPort}`);
-      t.match(stderr, 'finish the upgrade');
-    }
-    await visit();
-    await sendBatch();
-    // The old version opens the snapshot of the new one.
-    await replace(a, released);
-    await lead(a);
-    await visit();
-    await sendBatch();
     await send(['expired'], 'expiration:1\n');
-    for (const node of [a, b, c]) await replace(node, {});
+    for (const broker of [hub, branch]) {
+      await Promise.all(broker.nodes.map(async (node) => broker.kill(node)));
+      for (const node of broker.nodes) node.launch = {};
+    }
+    for (const node of hub.nodes) hub.revive(node);
     await until('the message to expire', async () => {
       const queues = (await network.ask('hub', '/api/v1/queues')) as readonly QueueStatus[] | null;
       return queues?.find(({ name }) => name === queue)?.account?.left.expired === 1;

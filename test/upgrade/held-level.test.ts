@@ -1,4 +1,4 @@
-/** "Hold the feature level" in docs/operate/upgrades.md, with released versions. */
+/** "Hold the feature level" in docs/operate/upgrades.md, with the newest release. */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -14,14 +14,13 @@ import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 t.setTimeout(0);
 
 const holding = { variables: { LOCKSTEP_HOLD_FEATURE_LEVEL: 'true' } };
 const config = JSON.stringify({ ...patientSettings, journal: { segmentBytes: '1MiB' } });
-const levels = { '0.7.0': 8, '0.8.0': 9 } as const;
 
 async function start(t: Test, launch: Launch, nodes = 3): Promise<ProcessCluster> {
   const cluster = await ProcessCluster.start({ launch, nodes, config, age: null });
@@ -74,34 +73,33 @@ async function startLoad(t: Test, cluster: ProcessCluster): Promise<() => Promis
   };
 }
 
-for (const version of isShortRun ? (['0.7.0'] as const) : (['0.7.0', '0.8.0'] as const))
-  t.test(`with one holding member, all nodes are upgraded and go back to ${version}`, async (t) => {
-    const released = { ...holding, build: await buildReleased(version) };
-    const cluster = await start(t, released);
-    const [a, b] = cluster.nodes as [ProcessNode, ProcessNode];
-    const endLoad = await startLoad(t, cluster);
-    for (const node of cluster.nodes) await restart(cluster, node, node === a ? holding : {});
-    for (const master of [a, b]) {
-      await until(`node ${master.id} to be the master`, async () => {
-        await cluster.ask(b, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
-        return (await cluster.settled()) === master;
-      });
-      const before = cluster.nodes.map(listSnapshots);
-      await until('new snapshots', () =>
-        cluster.nodes.every((node, i) => listSnapshots(node).some((name) => !before[i]!.includes(name))),
-      );
-    }
-    for (const { adminPort } of cluster.nodes) {
-      const { stdout } = await lockstep('status', '--admin', `http://127.0.0.1:${adminPort}`);
-      t.match(stdout, `feature level ${levels[version]} is held by node a;`);
-    }
-    for (const node of cluster.nodes) await restart(cluster, node, released);
-    for (const node of cluster.nodes) t.equal((await cluster.status(node))?.version, version);
-    await endLoad();
-  });
+t.test(`with one holding member, all nodes are upgraded and go back to ${newestRelease}`, async (t) => {
+  const released = { ...holding, build: await buildReleased(newestRelease) };
+  const cluster = await start(t, released);
+  const [a, b] = cluster.nodes as [ProcessNode, ProcessNode];
+  const endLoad = await startLoad(t, cluster);
+  for (const node of cluster.nodes) await restart(cluster, node, node === a ? holding : {});
+  for (const master of [a, b]) {
+    await until(`node ${master.id} to be the master`, async () => {
+      await cluster.ask(b, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
+      return (await cluster.settled()) === master;
+    });
+    const before = cluster.nodes.map(listSnapshots);
+    await until('new snapshots', () =>
+      cluster.nodes.every((node, i) => listSnapshots(node).some((name) => !before[i]!.includes(name))),
+    );
+  }
+  for (const { adminPort } of cluster.nodes) {
+    const { stdout } = await lockstep('status', '--admin', `http://127.0.0.1:${adminPort}`);
+    t.match(stdout, `feature level ${supportedLevels.min} is held by node a;`);
+  }
+  for (const node of cluster.nodes) await restart(cluster, node, released);
+  for (const node of cluster.nodes) t.equal((await cluster.status(node))?.version, newestRelease);
+  await endLoad();
+});
 
 t.test('`members remove` says first that the level rises without the only holder', async (t) => {
-  const cluster = await start(t, { build: await buildReleased('0.7.0') });
+  const cluster = await start(t, { build: await buildReleased(newestRelease) });
   const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   for (const node of cluster.nodes) await restart(cluster, node, node === a ? holding : {});
   const remove = (id: string) => lockstep('members', 'remove', id, '--admin', `http://127.0.0.1:${b.adminPort}`);
@@ -111,16 +109,19 @@ t.test('`members remove` says first that the level rises without the only holder
     const result = await remove(a.id);
     return result.code === 0 && result;
   });
-  t.match(stdout, /^warning: only node a holds feature level 8\. .* can then no longer be undone.*\nnode a is leaving/);
+  t.match(
+    stdout,
+    /^warning: only node a holds feature level 10\. .* can then no longer be undone.*\nnode a is leaving/,
+  );
   await until('the rise', async () => (await levelAt(cluster, b)) === supportedLevels.max);
 });
 
-t.test('without the hold, the level rises, and 0.7.0 refuses the data', async (t) => {
-  const released = { build: await buildReleased('0.7.0') };
+t.test('without the hold, the level rises, and the released version refuses the data', async (t) => {
+  const released = { build: await buildReleased(newestRelease) };
   const cluster = await start(t, released, isShortRun ? 1 : 3);
   const a = cluster.nodes[0]!;
   for (const node of cluster.nodes) await restart(cluster, node, node === a ? holding : {});
-  t.equal(await levelAt(cluster, a), levels['0.7.0']);
+  t.equal(await levelAt(cluster, a), supportedLevels.min);
   await restart(cluster, a, {});
   await until('the rise', async () => (await levelAt(cluster, a)) === supportedLevels.max);
   await restart(cluster, a, holding);
@@ -132,7 +133,7 @@ t.test('without the hold, the level rises, and 0.7.0 refuses the data', async (t
 });
 
 t.test('an import into a stopped node does not raise its level', async (t) => {
-  const released = { build: await buildReleased('0.7.0') };
+  const released = { build: await buildReleased(newestRelease) };
   const cluster = await start(t, released, 1);
   const node = cluster.nodes[0]!;
   await cluster.kill(node, 'SIGTERM');

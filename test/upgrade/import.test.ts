@@ -1,8 +1,4 @@
-/**
- * Imports between versions. The command of 0.4.0 must work with today's broker, although it adds virtual hosts only
- * after it has sent their messages. Version 0.5.0 must read today's backups.
- */
-import { writeFileSync } from 'node:fs';
+/** Imports of a virtual host that the broker lacks, also with the command of the newest release. */
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
@@ -11,9 +7,9 @@ import t from 'tap';
 import { ask, connectToHost, get, startWithHosts } from '../cluster/virtual-host-support.ts';
 import { lockstep } from '../harness/commands.ts';
 import { spawnProgram } from '../harness/program-runs.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 
-const build = await buildReleased('0.4.0');
+const build = await buildReleased(newestRelease);
 const cluster = await startWithHosts(1);
 t.teardown(async () => cluster.stop(!t.passing()));
 const node = await cluster.settled();
@@ -25,13 +21,10 @@ const queuesOfShop = (): Promise<unknown> => get(node, 'root', '/api/v1/queues?h
 
 await (await connectToHost(node, 'ann', 'shop')).send('/queue/orders', 'x');
 await lockstep('backup', file, ...admin);
-// Version 0.4.0 takes a saved state for damage.
-const stateless = join(cluster.directory, 'stateless');
-writeFileSync(stateless, (await ask(node, 'root', 'GET', '/api/v1/backup')).text);
 
 t.test('the released command restores a host that the broker lacks', async (t) => {
   await removeShop();
-  const { stdout, stderr } = spawnProgram(['import', stateless, '--settings', ...admin], { build });
+  const { stdout, stderr } = spawnProgram(['import', file, '--settings', ...admin], { build });
   t.match((await Promise.all([text(stdout), text(stderr)])).join(''), /^1 message imported/);
   t.match(await queuesOfShop(), [{ name: '/queue/orders', depth: 1 }]);
 });
@@ -48,10 +41,4 @@ t.test('the current command restores a host whose name is an alias meanwhile', a
   const { stdout } = await lockstep('import', file, '--settings', '--json', ...admin);
   t.match(JSON.parse(stdout), { messages: 1, hosts: { changed: true }, settings: { changed: true } });
   t.match(await queuesOfShop(), [{ name: '/queue/orders', depth: 1 }]);
-});
-
-t.test('version 0.5.0 imports the messages of a backup with a saved state', async (t) => {
-  const args = ['import', join(cluster.directory, 'released'), file, '--settings'];
-  const { stdout, stderr } = spawnProgram(args, { build: await buildReleased('0.5.0') });
-  t.match((await Promise.all([text(stdout), text(stderr)])).join(''), /^1 message and the settings imported/);
 });

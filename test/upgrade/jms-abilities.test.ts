@@ -2,7 +2,6 @@
 import t from 'tap';
 
 import { Network } from '../federation/network.ts';
-import { ProcessCluster } from '../harness/process-cluster.ts';
 import { ReceiptClient } from '../harness/receipt-client.ts';
 import { buildReleased } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
@@ -25,7 +24,6 @@ t.test('replies and the messages of a typed selector pass a broker of 0.9.0', as
   ]);
   t.teardown(async () => network.stop(!t.passing()));
   const paris = await ReceiptClient.accepted(network.port('paris'));
-  await network.broker('paris').logged(network.broker('paris').nodes[0]!, /all members support feature level/);
   await paris.confirm('SEND', { destination: name, ...claim });
   await paris.confirm('SUBSCRIBE', { id: 'replies', destination: name });
   await paris.confirm('SUBSCRIBE', { id: 'topic', destination: '/topic/news', ...typed });
@@ -51,14 +49,4 @@ t.test('replies and the messages of a typed selector pass a broker of 0.9.0', as
   const worker = await ReceiptClient.accepted(network.port('hub'));
   await worker.subscribe('/queue/work');
   await until('the work that the selector has left', () => worker.bodies.length === 2);
-});
-
-t.test('a cluster with a member of 0.9.0 refuses both', async (t) => {
-  const cluster = await ProcessCluster.start({ launch: (id) => (id === 'a' ? old : {}) });
-  t.teardown(async () => cluster.stop(!t.passing()));
-  await cluster.settled();
-  const connect = (): Promise<ReceiptClient> => ReceiptClient.accepted(cluster.nodes[1]!.stompPort);
-  t.match(await (await connect()).send(name, '', claim), /need feature level 10/);
-  t.match(await (await connect()).subscribe('/session/temporary-destinations'), /need feature level 10/);
-  t.match(await (await connect()).subscribe('/queue/work', typed), /needs feature level 10/);
 });

@@ -7,7 +7,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
-import { buildReleased, testedReleases } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const bodies = Array.from({ length: 50 }, (_, i) => `${i}`);
@@ -68,38 +68,32 @@ async function upgrade(cluster: ProcessCluster, node: ProcessNode): Promise<void
   await cluster.settled();
 }
 
-for (const version of testedReleases) {
-  const launch = { build: await buildReleased(version) };
+const launch = { build: await buildReleased(newestRelease) };
 
-  t.test(`non-persistent messages pass between nodes of ${version} and today’s, whichever is master`, async (t) => {
-    const cluster = await ProcessCluster.start({ launch, config: JSON.stringify(patientSettings) });
-    t.teardown(async () => cluster.stop(!t.passing()));
-    const old = await cluster.settled();
-    const today = cluster.nodes.find((node) => node !== old)!;
-    await upgrade(cluster, today);
-    for (const master of [old, today]) {
-      await until(`${master.id} to be master`, async () => {
-        const present = await cluster.settled();
-        if (present !== master)
-          await cluster.ask(present, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
-        return present === master;
-      });
-      checkNotPersistent(t, await exchange(t, old.stompPort, today.stompPort, `to-today.${master.id}`));
-      await exchange(t, today.stompPort, old.stompPort, `to-old.${master.id}`);
-    }
-  });
-}
+t.test(`non-persistent messages pass between nodes of ${newestRelease} and today’s, whichever is master`, async (t) => {
+  const cluster = await ProcessCluster.start({ launch, config: JSON.stringify(patientSettings) });
+  t.teardown(async () => cluster.stop(!t.passing()));
+  const old = await cluster.settled();
+  const today = cluster.nodes.find((node) => node !== old)!;
+  await upgrade(cluster, today);
+  for (const master of [old, today]) {
+    await until(`${master.id} to be master`, async () => {
+      const present = await cluster.settled();
+      if (present !== master)
+        await cluster.ask(present, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
+      return present === master;
+    });
+    checkNotPersistent(t, await exchange(t, old.stompPort, today.stompPort, `to-today.${master.id}`));
+    await exchange(t, today.stompPort, old.stompPort, `to-old.${master.id}`);
+  }
+});
 
-for (const version of testedReleases) {
-  const launch = { build: await buildReleased(version) };
-
-  t.test(`non-persistent messages pass a link between a broker of ${version} and today’s`, async (t) => {
-    const network = await Network.start([
-      { name: 'old', launch, settings: patientSettings },
-      { name: 'today', links: ['old'], settings: patientSettings },
-    ]);
-    t.teardown(async () => network.stop(!t.passing()));
-    checkNotPersistent(t, await exchange(t, network.port('old'), network.port('today'), 'to-today'));
-    await exchange(t, network.port('today'), network.port('old'), 'to-old');
-  });
-}
+t.test(`non-persistent messages pass a link between a broker of ${newestRelease} and today’s`, async (t) => {
+  const network = await Network.start([
+    { name: 'old', launch, settings: patientSettings },
+    { name: 'today', links: ['old'], settings: patientSettings },
+  ]);
+  t.teardown(async () => network.stop(!t.passing()));
+  checkNotPersistent(t, await exchange(t, network.port('old'), network.port('today'), 'to-today'));
+  await exchange(t, network.port('today'), network.port('old'), 'to-old');
+});

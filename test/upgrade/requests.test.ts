@@ -6,7 +6,7 @@ import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
-import { buildReleased, oldestAndNewest } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 /** Asks a slave. The master, which runs the other version, has the only client. */
@@ -46,27 +46,25 @@ async function operate(t: Test, cluster: ProcessCluster, slave: ProcessNode, mas
   t.match(await (await cluster.ask(master, '/api/v1/backup')).text(), '/queue/moved', 'a slave makes the backup');
 }
 
-for (const version of oldestAndNewest) {
-  t.test(`nodes of ${version} and today’s serve each other’s requests`, async (t) => {
-    const launch = { build: await buildReleased(version) };
-    const cluster = await ProcessCluster.start({ launch, config: JSON.stringify(patientSettings) });
-    t.teardown(async () => cluster.stop(!t.passing()));
-    const old = await cluster.settled();
-    const today = cluster.nodes.find((node) => node !== old)!;
-    await cluster.kill(today, 'SIGTERM');
-    today.launch = {};
-    cluster.revive(today);
-    for (const [master, slave] of [
-      [old, today],
-      [today, old],
-    ] as const) {
-      await until(`${master.id} to be master`, async () => {
-        const present = await cluster.connected();
-        if (present !== master)
-          await cluster.ask(present, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
-        return present === master;
-      });
-      await operate(t, cluster, slave, master);
-    }
-  });
-}
+t.test(`nodes of ${newestRelease} and today’s serve each other’s requests`, async (t) => {
+  const launch = { build: await buildReleased(newestRelease) };
+  const cluster = await ProcessCluster.start({ launch, config: JSON.stringify(patientSettings) });
+  t.teardown(async () => cluster.stop(!t.passing()));
+  const old = await cluster.settled();
+  const today = cluster.nodes.find((node) => node !== old)!;
+  await cluster.kill(today, 'SIGTERM');
+  today.launch = {};
+  cluster.revive(today);
+  for (const [master, slave] of [
+    [old, today],
+    [today, old],
+  ] as const) {
+    await until(`${master.id} to be master`, async () => {
+      const present = await cluster.connected();
+      if (present !== master)
+        await cluster.ask(present, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
+      return present === master;
+    });
+    await operate(t, cluster, slave, master);
+  }
+});

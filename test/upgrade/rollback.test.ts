@@ -10,7 +10,7 @@ import type { Test } from 'tap';
 import { parse } from 'yaml';
 
 import { Guide } from '../harness/guide.ts';
-import { commandsIn, printed, printedBlock } from '../harness/manual.ts';
+import { commandsIn, printedBlock } from '../harness/manual.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { spawnProgram } from '../harness/program-runs.ts';
@@ -19,7 +19,7 @@ import { RawClient } from '../harness/raw-client.ts';
 import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { access } from '../harness/secured-setup.ts';
 import { until } from '../harness/until.ts';
-import { furtherSettings, jobCount, passcode, RollbackData } from './rollback-data.ts';
+import { furtherSettings, passcode, RollbackData } from './rollback-data.ts';
 
 t.setTimeout(0);
 
@@ -39,7 +39,7 @@ const guideSettings = {
     { match: '>', read: ['ops'], write: ['ops'], admin: ['ops'] },
   ],
 };
-const policyOfLevel8 = { match: '/queue/in-order', strictGroupOrder: true, rateLimit: 100, maxUnacknowledged: 3 };
+const strictPolicy = { match: '/queue/in-order', strictGroupOrder: true, rateLimit: 100, maxUnacknowledged: 3 };
 
 /** The three machines of the production guide. Each has its own data directory, file and installed version. */
 class Machines {
@@ -160,7 +160,7 @@ async function untilVoters(cluster: ProcessCluster, master: ProcessNode, count: 
 async function startFilled(t: Test): Promise<{ machines: Machines; data: RollbackData; node: ProcessNode }> {
   const machines = await Machines.start(t);
   const node = machines.cluster.nodes[0]!;
-  await machines.applySettings(policyOfLevel8);
+  await machines.applySettings(strictPolicy);
   const data = new RollbackData(machines.cluster);
   await data.fill();
   await data.fillKeys();
@@ -192,33 +192,6 @@ t.test(`the steps lead back to ${newestRelease}, with one of everything`, async 
   );
 });
 
-// The gate builds only the newest release.
-if (!isShortRun)
-  t.test('the steps lead back to 0.6.0 once no message has a key', async (t) => {
-    const old = await buildReleased('0.6.0');
-    const { machines, data, node } = await startFilled(t);
-    const [backUp = '', pattern = ''] = printed('reference/older-versions', 'lockstep backup grep').split(' | grep ');
-    const countKeys = (lines: string): number => lines.split(pattern.slice(1, -1)).length - 1;
-    await machines.applySettings();
-
-    const withKeys = await machines.require(node, backUp);
-    t.equal(countKeys(withKeys), jobCount + 1, 'the command lists the jobs and the last value');
-    const file = join(machines.cluster.directory, 'with-keys.jsonl');
-    writeFileSync(file, await (await machines.cluster.ask(node, '/api/v1/backup')).text());
-    const oldMachine = { ...node, launch: { build: old } };
-    const restore = `lockstep restore ${file} --data ${file}.data`;
-    t.match(await machines.lockstep(oldMachine, restore), { code: 1, stderr: /`attributes`.*--partial/s });
-    await machines.require(oldMachine, `${restore} --partial --yes`);
-    const salvaged = await machines.require(oldMachine, `lockstep export ${file}.data -`);
-    t.match(salvaged, '"queue":"/queue/priorities"');
-    t.notMatch(salvaged, '"queue":"/queue/jobs"', 'the advised `--partial` drops all jobs, as the page warns');
-
-    await data.drainKeys();
-    t.equal(countKeys(await machines.require(node, backUp)), 0);
-    await rollBack(machines, old);
-    await checkRolledBack(t, machines, data, '0.6.0');
-  });
-
 /** Returns the client when the broker has confirmed the frames. */
 async function say(t: Test, { stompPort }: ProcessNode, frames: string): Promise<RawClient> {
   const client = await RawClient.connected(stompPort);
@@ -248,7 +221,7 @@ async function startHub(t: Test): Promise<{ machines: Machines; d: ProcessNode; 
 }
 
 if (!isShortRun)
-  t.test('the steps lead back to 0.7.0 for a hub with a fourth node and a standby member', async (t) => {
+  t.test(`the steps lead back to ${newestRelease} for a hub with a fourth node and a standby member`, async (t) => {
     const { machines, d, e } = await startHub(t);
     const config = JSON.stringify({
       links: [{ name: 'hub', uri: machines.cluster.uriOf(d), duplex: true }],
@@ -268,7 +241,7 @@ if (!isShortRun)
     worker.say(`NACK\nid:${headers['ack']}\naction:delay\ndelay:3600000\nreceipt:failed\n\n\0`);
     await worker.receipt('failed');
 
-    await rollBack(machines, await buildReleased('0.7.0'), [e]);
+    await rollBack(machines, await buildReleased(newestRelease), [e]);
     t.match(await machines.require(d, 'lockstep members'), /^e +standby/m);
     await t.resolves((await say(t, d, subscribe)).frame('MESSAGE'), 'the job does not wait for its retry');
     await say(t, d, 'SEND\ndestination:/topic/prices\n\ntoo early\0');

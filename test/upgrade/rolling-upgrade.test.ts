@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 
-import { featureLevels } from '@lockstep/core';
 import { supportedLevels } from '@lockstep/raft-log';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
@@ -12,35 +11,18 @@ import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased, newestRelease, testedReleases } from '../harness/released-build.ts';
-import type { ReleasedVersion } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { accountOf, askAccount, checkCounts, useCountedQueue } from './counts.ts';
 
 const today: Launch = {};
-/** The feature level of each released version. */
-const levels: Readonly<Record<ReleasedVersion, number>> = {
-  '0.1.0': 2,
-  '0.2.0': 2,
-  '0.3.0': 4,
-  '0.4.0': 5,
-  '0.5.0': 6,
-  '0.6.0': 7,
-  '0.7.0': 8,
-  '0.8.0': 9,
-  '0.9.0': 9,
-  '0.10.0': 10,
-};
 const newestLevel = supportedLevels.max;
 /** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */
 const paceMs = 200;
 const logOf = (node: ProcessNode): string => readFileSync(`${node.data}.log`, 'utf8');
 /** The highest level that the node has taken into use as the master. */
 const levelOf = (node: ProcessNode): number =>
-  Math.max(
-    0,
-    ...[...logOf(node).matchAll(/all members (?:speak|support feature) level (\d+)/g)].map(([, n]) => Number(n)),
-  );
+  Math.max(0, ...[...logOf(node).matchAll(/all members support feature level (\d+)/g)].map(([, n]) => Number(n)));
 
 /** Restarts a node with another build. Clients of the other nodes must notice nothing but a pause. */
 async function replace(t: Test, cluster: ProcessCluster, node: ProcessNode, launch: Launch): Promise<void> {
@@ -64,57 +46,40 @@ async function refuseDowngrade(t: Test, cluster: ProcessCluster, node: ProcessNo
   t.match(logOf(node).slice(length), /did not start: .* (?:written by a newer Lockstep|Lockstep \S+ wrote it)/);
 }
 
-async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
-  const released = { build: await buildReleased(version) };
-  // The newest release runs in the secured set-up, and older releases in the plain one.
-  const secured = version === newestRelease;
-  const cluster = await ProcessCluster.start({ launch: released, secured, config: JSON.stringify(patientSettings) });
-  t.teardown(async () => cluster.stop(!t.passing()));
-  t.comment(`logs in ${cluster.directory} if this fails`);
-  const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
-  await useCountedQueue(cluster, 7, 2);
-  for (const node of [a, b]) await replace(t, cluster, node, today);
-  const downgraded = isShortRun ? [b] : [b, a];
-  for (const node of downgraded) await replace(t, cluster, node, released);
-  for (const node of downgraded.toReversed()) await replace(t, cluster, node, today);
-  for (const node of cluster.nodes) t.ok(levelOf(node) <= levels[version], `${node.id} uses no new feature yet`);
-  await useCountedQueue(cluster, 3, 1);
-  const hasCounts = levels[version] >= featureLevels.accounts;
-  t.same(await askAccount(cluster), hasCounts ? accountOf(10, 3) : null, 'queues count as the released version does');
-  const body = { document: { destinations: [{ match: '/queue/limited', maxMessages: 1 }] } };
-  const apply = (): Promise<Response> => cluster.ask(a, '/api/v1/settings', { method: 'POST', body });
-  const hasSettings = levels[version] >= featureLevels.settings;
-  const early = hasSettings ? { revision: 1, changed: true } : { status: 400, reason: /node c is too old/ };
-  t.match(await (await apply()).json(), early);
-  await replace(t, cluster, c, today);
-  await until('the newest level to be in use', () => cluster.nodes.some((node) => levelOf(node) === newestLevel));
-  t.match(await (await apply()).json(), { revision: 1, changed: !hasSettings });
-  await until('the counts to begin', async () => askAccount(cluster));
-  const [entered, acknowledged] = hasCounts ? [10, 3] : [7, 0];
-  await checkCounts(
-    t,
-    cluster,
-    accountOf(entered, acknowledged),
-    'the counts go on, or begin with the present messages',
-  );
-  await useCountedQueue(cluster, 2, 4);
+t.test(
+  `nodes of ${newestRelease} can be upgraded one by one, and downgraded until a new level is in use`,
+  async (t) => {
+    const released = { build: await buildReleased(newestRelease) };
+    const cluster = await ProcessCluster.start({
+      launch: released,
+      secured: true,
+      config: JSON.stringify(patientSettings),
+    });
+    t.teardown(async () => cluster.stop(!t.passing()));
+    t.comment(`logs in ${cluster.directory} if this fails`);
+    const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+    await useCountedQueue(cluster, 7, 2);
+    for (const node of [a, b]) await replace(t, cluster, node, today);
+    const downgraded = isShortRun ? [b] : [b, a];
+    for (const node of downgraded) await replace(t, cluster, node, released);
+    for (const node of downgraded.toReversed()) await replace(t, cluster, node, today);
+    for (const node of cluster.nodes) t.ok(levelOf(node) < newestLevel, `${node.id} uses no new feature yet`);
+    await useCountedQueue(cluster, 3, 1);
+    t.same(await askAccount(cluster), accountOf(10, 3), 'queues count as the released version does');
+    const body = { document: { destinations: [{ match: '/queue/limited', maxMessages: 1 }] } };
+    const apply = (): Promise<Response> => cluster.ask(a, '/api/v1/settings', { method: 'POST', body });
+    t.match(await (await apply()).json(), { revision: 1, changed: true });
+    await replace(t, cluster, c, today);
+    await until('the newest level to be in use', () => cluster.nodes.some((node) => levelOf(node) === newestLevel));
+    t.match(await (await apply()).json(), { revision: 1, changed: false });
+    await checkCounts(t, cluster, accountOf(10, 3), 'the counts go on');
+    await useCountedQueue(cluster, 2, 4);
 
-  if (levels[version] < newestLevel) await refuseDowngrade(t, cluster, c, released);
-  else await replace(t, cluster, c, released);
-  await replace(t, cluster, c, today);
+    await refuseDowngrade(t, cluster, c, released);
+    await replace(t, cluster, c, today);
 
-  await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
-  for (const node of cluster.nodes) cluster.revive(node);
-  await checkCounts(
-    t,
-    cluster,
-    accountOf(entered + 2, acknowledged + 4),
-    'all nodes have the same counts after a restart',
-  );
-}
-
-for (const version of testedReleases) {
-  t.test(`nodes of ${version} can be upgraded one by one, and downgraded until a new level is in use`, async (t) =>
-    upgradeFrom(t, version),
-  );
-}
+    await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
+    for (const node of cluster.nodes) cluster.revive(node);
+    await checkCounts(t, cluster, accountOf(12, 7), 'all nodes have the same counts after a restart');
+  },
+);

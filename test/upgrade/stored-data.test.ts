@@ -10,10 +10,8 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { program } from '../harness/program-runs.ts';
 import { buildReleased, oldestAndNewest, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
+import { smallFiles } from './killed-clusters.ts';
 import { check, churn, fill } from './stored-data.ts';
-
-/** Small segments, so that the node soon writes records and a snapshot. */
-const smallFiles = 'journal: { segmentBytes: 512KiB }';
 
 function filesOf(node: ProcessNode, part: 'journal' | 'records' | 'snapshot'): readonly string[] {
   return readdirSync(join(node.data, part))

@@ -26,6 +26,8 @@ const ascending = (prefix: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${String(i).padStart(2, '0')}`);
 
 const binary = Buffer.from(Array.from({ length: 1024 }, (_, i) => i % 256));
+/** Some of the data is checked in, and must not expire. */
+const centuryMs = 100 * 365 * 86_400_000;
 const large = 'L'.repeat(300_000);
 const subscription = { destination: '/topic/orders.>', selector: "kind = 'book'", ack: 'client' };
 const name = { 'activemq.subscriptionName': 'all' };
@@ -45,7 +47,7 @@ export async function fill(node: ProcessNode): Promise<void> {
   const forever = { AMQ_SCHEDULED_PERIOD: 1000, AMQ_SCHEDULED_REPEAT: -1 };
   await send(client, '/topic/repeated', 'repeated', { AMQ_SCHEDULED_DELAY: 1000, ...forever });
   await send(client, '/queue/expiring', 'gone', { ttl: 1 });
-  await send(client, '/queue/expiring', 'stays', { ttl: 86_400_000 });
+  await send(client, '/queue/expiring', 'stays', { ttl: centuryMs });
   await send(client, '/queue/once', 'once', { 'duplicate-id': 'one' });
 
   const subscriber = await connect(node, 'billing');

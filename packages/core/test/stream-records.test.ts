@@ -86,13 +86,6 @@ t.test('each topic that loses its retention is in the result, for all short list
   t.same(findLostRetention(rules('-r.a r.>'), rules('x -r.a r.>')), []);
 });
 
-t.test('below feature level 6, the log gets no command about records', async (t) => {
-  const [bench, change] = withRules('r.a', 5);
-  change('r.b');
-  t.equal(startOf(bench.do(send('p', '/topic/r.b', '1'), read('/topic/r.b', 'first'))).origin, '');
-  t.notOk(bench.log.commands.some(({ bytes }) => bytes[1]! > 85));
-});
-
 t.test('an offset with another origin starts at the first message', async (t) => {
   const bench = new Bench();
   bench.do(write('1'), write('2'));

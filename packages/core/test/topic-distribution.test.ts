@@ -461,17 +461,6 @@ t.test('no topic message of a later transaction follows one that was refused aft
   t.equal(cluster.received('c'), '2', 'the repetition takes its place');
 });
 
-t.test('a stored message follows a refused one while older nodes send the RECEIPT of a COMMIT early', async (t) => {
-  const { cluster, disk } = withFullDisk(2);
-  const unstored = { destination: '/topic/other', message: newMessage('1', { duplicateId: 'x' }) };
-  const sends = [unstored, { destination: topic, message: newMessage('2') }];
-  cluster.ask('b', 'producer', { type: 'commit', sends, settlements: [] });
-  while (cluster.exchange());
-  disk.refusals = 1;
-  cluster.run();
-  t.equal(cluster.received('c'), '2');
-});
-
 for (const command of ['SEND', 'COMMIT']) {
   t.test(`a ${command} waits behind its session's topic message, and its node's confirmations do not`, async (t) => {
     const { cluster, disk } = withFullDisk();
@@ -490,17 +479,15 @@ for (const command of ['SEND', 'COMMIT']) {
   });
 }
 
-for (const level of [3, 4]) {
-  t.test(`a node names a refused session only to masters that know the frame: feature level ${level}`, async (t) => {
-    const { cluster, disk } = withFullDisk(level);
-    const { broker, effects } = cluster.nodes.b;
-    disk.refusals = 1;
-    sendLater(cluster, topic, '1');
-    cluster.exchange();
-    sendLater(cluster, '/queue/q', '2');
-    broker.edge.takeMessages();
-    cluster.run();
-    broker.edge.attach(effects);
-    t.equal(broker.edge.takeMessages().filter(({ type }) => type === 'refusedSession').length, level === 4 ? 1 : 0);
-  });
-}
+t.test('a node names a refused session to the next master', async (t) => {
+  const { cluster, disk } = withFullDisk();
+  const { broker, effects } = cluster.nodes.b;
+  disk.refusals = 1;
+  sendLater(cluster, topic, '1');
+  cluster.exchange();
+  sendLater(cluster, '/queue/q', '2');
+  broker.edge.takeMessages();
+  cluster.run();
+  broker.edge.attach(effects);
+  t.equal(broker.edge.takeMessages().filter(({ type }) => type === 'refusedSession').length, 1);
+});

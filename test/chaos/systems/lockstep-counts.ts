@@ -26,15 +26,9 @@ async function record(network: Network, broker: string, roles: readonly QueueRol
     for (const [line] of log.matchAll(/^.*"alarm":"counts-differ".*$/gm)) history.add({ type: 'imbalance', line });
 }
 
-/** The counts of the brokers `near` and `far`. `isUpgraded`: `near` begins with a version that counts nothing. */
-export async function openCounts(network: Network, isUpgraded: boolean): Promise<Counts> {
-  const hasLevel = (name: string): boolean =>
-    logsOf(network.broker(name)).some((log) => /all members support feature level (?:[5-9]|\d\d)/.test(log));
+/** The counts of the brokers `near` and `far`. */
+export function openCounts(network: Network): Counts {
   return {
-    haveBegun: async () =>
-      !isUpgraded ||
-      (hasLevel('near') &&
-        ((await listQueues(network, 'near'))?.some(({ account = null }) => account !== null) ?? false)),
     record: async (roles, history) => {
       for (const broker of ['near', 'far']) {
         const own = roles.filter(({ isBeyondLink = false }) => isBeyondLink === (broker === 'far'));

@@ -96,19 +96,14 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
   ]);
   const cluster = network.broker('near');
   const far = network.broker('far');
-  // Versions before 0.3.0 promise nothing to plain topic subscribers.
-  const hasTopics = released !== '0.1.0' && released !== '0.2.0';
   const near = clusterSystem(cluster);
-  const features = new Set([...near.dialect.has].filter((one) => hasTopics || one !== 'topics'));
-  if (released !== undefined) features.delete('streams');
+  const features = new Set(near.dialect.has);
   // The JMS clients need the dead letter queue for themselves.
   if (jms !== undefined) features.delete('dead-letters');
   const system: LockstepSystem = {
     ...near,
     linked: clusterSystem(far).places,
     dialect: { ...near.dialect, has: features },
-    // Versions before 0.4.0 lose more with `ack:auto`, and below feature level 9 workers wait for a silent master.
-    exemptRules: new Set(released === undefined ? [] : (['autoLost', 'idleWorkers'] as const)),
     settled: async () => {
       await near.settled();
       await network.linked('near');
@@ -125,7 +120,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
       return [];
     },
     alarms: async () => (await Promise.all([cluster, far].map(findAlarms))).flat(),
-    counts: await openCounts(network, released !== undefined),
+    counts: openCounts(network),
     directories: [cluster.directory, far.directory],
     stop: async (keep) => {
       await network.stop(keep);

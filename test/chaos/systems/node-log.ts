@@ -3,12 +3,12 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 /** Enough for the reason why a process ended, with a stack trace. */
 const tailBytes = 8192;
 
-/** The log lines by which masters report an expired lease, in this version and in 0.1.0. */
-const leaseExpiry = /the lease of node (\w+) has expired|node (\w+) holds no messages for its clients any more/g;
+/** The log lines by which masters report an expired lease. */
+const leaseExpiry = /the lease of node (\w+) has expired/g;
 
 /** Returns the nodes whose clients no longer hold messages, according to these lines of a log. */
 export function findExpiredLeases(lines: string): readonly string[] {
-  return [...lines.matchAll(leaseExpiry)].map(([, node, releasedNode]) => (node ?? releasedNode)!);
+  return [...lines.matchAll(leaseExpiry)].map(([, node]) => node!);
 }
 
 /** The log file of a node, which grows. */

@@ -67,8 +67,6 @@ export interface SystemNode {
 
 /** A broker's counts of the messages that enter and leave its queues. */
 export interface Counts {
-  /** False while a node runs a version that counts nothing. */
-  readonly haveBegun: () => Promise<boolean>;
   /** Adds every node's counts of these queues to the history. No messages may be on their way. */
   readonly record: (roles: readonly QueueRole[], history: History) => Promise<void>;
 }

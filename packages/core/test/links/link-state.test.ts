@@ -17,8 +17,8 @@ const receivedSeries: SeriesId = { ...peer, link: 'l', opened: 5 };
 class LinkedBench extends Bench {
   readonly series: SeriesId;
 
-  constructor(options: Partial<BrokerOptions> = {}) {
-    super(options);
+  constructor(options: Partial<BrokerOptions> = {}, isOld = false) {
+    super(options, 1, isOld);
     this.enter({ type: 'setIncarnation', after: 0, self: here }, { type: 'openSeries', link: 'l', peer });
     this.series = { ...here, link: 'l', opened: this.applied };
   }

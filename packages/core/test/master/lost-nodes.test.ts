@@ -18,8 +18,8 @@ class Team {
   readonly b: TestNode;
   readonly #positions: number[] = [];
 
-  constructor(backlog: number, options: Partial<BrokerOptions> = {}) {
-    this.bench = new MasterBench({ rangeMessages: 8, ...options });
+  constructor(backlog: number, options: Partial<BrokerOptions> = {}, isOld = false) {
+    this.bench = new MasterBench({ rangeMessages: 8, ...options }, isOld);
     this.a = this.bench.node('a');
     this.b = this.bench.node('b');
     this.send(backlog);
@@ -320,13 +320,12 @@ t.test('older messages that enter an emptied queue stay within the bound', async
   t.equal(team.deliveredTo('a', team.bench.turn()), '1 2 3 4 5 6 7 8');
 });
 
-t.test('below feature level 9 the queue waits, and the rise of the level covers what is held', async (t) => {
-  let level = 8;
-  const team = new Team(20, { featureLevel: () => level });
+t.test('without ranges, as after an upgrade, the queue waits, and the first ranges cover what is held', async (t) => {
+  const team = new Team(20, {}, true);
   team.loseA();
   team.send(1);
   t.equal(team.beginEarly(), '');
-  level = 9;
+  team.bench.log.isOld = false;
   t.equal(team.beginEarly(), '', 'the marks of node a may lack an exclusive consumer');
   team.a.attach([team.consumer(1, [1])], 1);
   t.equal(team.deliveredTo('b').split(' ').length, 19);

@@ -122,14 +122,15 @@ export class MasterBench {
   mastership: Mastership;
   applied = 0;
 
-  constructor(options: Partial<BrokerOptions> = {}) {
+  constructor(options: Partial<BrokerOptions> = {}, isOld: boolean = false) {
+    this.log.isOld = isOld;
     this.options = { ...defaultBrokerOptions, wallMs: () => this.log.next, ...options };
     this.#commands = new StateCommands(this.state, this.names);
     this.timers = new Timers(this.options.wallMs);
     this.state.accounts.begin(new Map());
     beginStreams(this.state);
     this.state.messages.streams.offsets.origin = 'bench';
-    this.state.messages.dispatchRange.messages = this.options.rangeMessages;
+    if (!isOld) this.state.messages.dispatchRange.messages = this.options.rangeMessages;
     this.mastership = this.#newMastership();
     this.apply();
   }

@@ -30,7 +30,7 @@ import { LentRequest } from './lent-request.ts';
 
 function isSwitch(command: Uint8Array): boolean {
   return (
-    command[1] === commandType.dispatchRanges ||
+    command[1] === commandType.rangeStarts ||
     beginRecordsCommand('')
       .subarray(0, 3)
       .every((byte, at) => byte === command[at])

@@ -336,6 +336,46 @@ t.test('a released message is marked, because the other broker may have delivere
   t.same([a.given, [...a.redelivered]], [['q 1'], [0]]);
 });
 
+function startOld(options: { filter?: LinkFilter }): ReturnType<typeof start> {
+  return start('ab', (net) => {
+    net.at('a').log.isOld = true;
+    net.link('a', 'b', options);
+  });
+}
+
+t.test('a backlog of an earlier version gets accounts and filters', async (t) => {
+  const [net, a, b] = startOld(withoutPrivate);
+  a.publish('/topic/t', '1');
+  net.run();
+  cut(net, 'a-b');
+  for (const topic of ['private.x', 't']) a.publish(`/topic/${topic}`, '2');
+  net.run();
+  const snapshot = Array.from(a.broker.replica.snapshot(), (chunk) => new TextDecoder().decode(chunk)).join('');
+  t.notMatch(snapshot, queue, 'that version can read the snapshot');
+  a.replace();
+  net.run();
+  t.same([bodiesAt(b), depthAt(a), a.links!.discardBacklog('b')], ['1', 2, false]);
+  a.log.isOld = false;
+  mend(net);
+  t.same([bodiesAt(b), imbalancesAt(a), a.records.size], ['1 2', [], 0]);
+  t.match(a.broker.status.accountOf(queue), { entered: 2, left: { dropped: 1, forwarded: 1 } });
+});
+
+t.test('messages of an earlier version expire by their records, also under the next master', async (t) => {
+  const [net, a] = startOld({});
+  cut(net, 'a-b');
+  for (const afterMs of [100, 2000]) a.publish('/topic/t', 'brief', { expiresAtMs: net.nowMs + afterMs });
+  a.publish('/topic/t', 'lasting');
+  net.run();
+  t.equal(depthAt(a), 3);
+  a.log.isOld = false;
+  net.run();
+  t.equal(depthAt(a), 2);
+  a.replace();
+  net.run(2000);
+  t.match(a.broker.status.accountOf(queue), { entered: 3, left: { expired: 2 } });
+});
+
 t.test('a neighbour cannot put a message into a forward queue by its name', async (t) => {
   const [net, a, b] = startPair();
   a.subscribe('c', '/queue/q');

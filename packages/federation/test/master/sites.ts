@@ -62,12 +62,17 @@ export const plainLink: BrokerLink = {
   reconnect: { ms: 20, msMax: 2000 },
 };
 
+/** The kind of a command about links, which is its third byte. */
+const beginForwardQueues = 115;
+
 class Log implements CommandLog {
   isRefusing = false;
+  /** It refuses the entry that begins the forward queues, so the state is like that of version 0.5.0. */
+  isOld = false;
   readonly commands: Uint8Array[] = [];
 
   propose(commands: readonly Uint8Array[]): LogPosition | null {
-    if (this.isRefusing) return null;
+    if (this.isRefusing || (this.isOld && commands[0]![2] === beginForwardQueues)) return null;
     for (const command of commands) this.commands.push(command.slice());
     return (this.commands.length - commands.length + 1) as LogPosition;
   }

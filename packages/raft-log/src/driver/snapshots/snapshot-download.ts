@@ -185,7 +185,7 @@ export class SnapshotDownload {
   /** Fetches the records that the snapshot's state refers to and this node lacks. */
   async #fetchRecords(incoming: Incoming, { restore, live }: DownloadedState): Promise<void> {
     const context = this.#context;
-    const { log, clock, members } = context;
+    const { log, clock } = context;
     const { receiver, from } = incoming;
     const missing = await findMissingRecords(context, live);
     if (this.#incoming !== incoming) return;
