@@ -337,7 +337,7 @@ export type SubmitOptions = Pick<SendOptions, 'headers' | 'delayMs' | 'signal' |
 export interface QueueCounts {
   /** Messages that no consumer has, including delayed ones. */
   readonly waiting: number;
-  /** The part of `waiting` that is not due yet, including jobs that wait for a retry. Brokers before 0.8.0 report 0. */
+  /** The part of `waiting` that is not due yet, including jobs that wait for a retry. */
   readonly delayed: number;
   /** Messages that consumers have and have not acknowledged, including those in their prefetch. */
   readonly running: number;

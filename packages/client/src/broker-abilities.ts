@@ -8,19 +8,15 @@ const frameOverheadBytes = 40;
 
 /** What a broker can do, according to its CONNECTED. */
 export class BrokerAbilities {
+  /**
+   * The broker is Lockstep 0.10 or newer, and so knows workers, keys, pulls and named schedules. An older version counts
+   * as another product, so that the client refuses the calls that it could misread.
+   */
   readonly isLockstep: boolean;
   /** A SEND subscribes the connection to the temporary queue in its `reply-to`. */
   readonly subscribesToReplies: boolean;
   readonly hasStreams: boolean;
-  /** The broker knows `drain` in UNSUBSCRIBE, `action:release` in NACK, and named schedules. */
-  readonly knowsWorkers: boolean;
-  /** The broker obeys or refuses keys, and `action:postpone` in NACK. Other brokers would ignore them. */
-  readonly knowsKeys: boolean;
-  /** The broker knows `action:forget` in NACK. */
-  readonly knowsForget: boolean;
-  /** The broker obeys or refuses `lockstep-pull`. */
-  readonly knowsPulls: boolean;
-  /** This connection may use keys: all members know them, and its user is not restricted. */
+  /** This connection may use keys: its user is not restricted. */
   readonly permitsKeys: boolean;
   /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
   readonly continuesAfterRefusal: boolean;
@@ -33,13 +29,9 @@ export class BrokerAbilities {
     const limit = (name: string): number => Number(connection.connectedHeader(name)) || Infinity;
     const server = connection.connectedHeader('server');
     this.#server = server || 'this broker';
-    this.isLockstep = server.startsWith('lockstep/');
+    this.isLockstep = /^lockstep\/(?!0\.\d\.)/.test(server);
     this.subscribesToReplies = this.isLockstep || server.startsWith('RabbitMQ/');
-    this.hasStreams = this.subscribesToReplies && !/^lockstep\/0\.[0-3]\./.test(server);
-    this.knowsWorkers = this.isLockstep && !/^lockstep\/0\.[0-5]\./.test(server);
-    this.knowsKeys = this.isLockstep && !/^lockstep\/0\.[0-6]\./.test(server);
-    this.knowsForget = this.isLockstep && !/^lockstep\/0\.\d\./.test(server);
-    this.knowsPulls = this.knowsForget;
+    this.hasStreams = this.subscribesToReplies;
     this.permitsKeys = connection.connectedHeader('lockstep-keys') === 'true';
     this.continuesAfterRefusal = connection.connectedHeader('on-refusal') === 'continue';
     this.#bodyBytesMax = limit('max-body-bytes');

@@ -179,7 +179,7 @@ export class ClientSubscriptions {
   }
 
   #drain(id: string): boolean {
-    if (!this.#broker().knowsWorkers) return false;
+    if (!this.#broker().isLockstep) return false;
     const headers = [
       ['id', id],
       ['drain', 'true'],

@@ -57,7 +57,7 @@ export class ClientWorkers {
     checkWorker('work', handler, options);
     const given = toHeaderList(options.headers);
     const headers = [...attemptHeaders(options, given, broker), ...given];
-    if (broker.knowsWorkers) headers.push(['lockstep-worker', 'true']);
+    if (broker.isLockstep) headers.push(['lockstep-worker', 'true']);
     const report = this.#reporter(options);
     const runner = retryingRunner(this.#ports.attemptOf(handler, options, report), report);
     return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner);

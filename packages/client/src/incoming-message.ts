@@ -42,7 +42,8 @@ export interface SourceSubscription {
 export const REPEATED_REQUEST = 'request-repeated';
 
 export const RELEASE: NackOptions = { headers: { action: 'release' } };
-const FORGET: NackOptions = { headers: { action: 'forget' } };
+/** Gives up a delivery that the broker has taken back, and shows it that a worker which has timed out is free again. */
+export const FORGET: NackOptions = { headers: { action: 'forget' } };
 
 const headBytes = 512;
 const utf8 = new TextDecoder();
@@ -167,18 +168,6 @@ export class IncomingMessage implements Job {
     return !this.#settler.isCurrent(this.epoch);
   }
 
-  /**
-   * The NACK that gives up this delivery after the broker has taken it back; null: none is sent. It shows the broker
-   * that a worker which has timed out is free again.
-   *
-   * A broker before 0.10.0 knows only `release`, which would also return a new delivery that it crosses, and let later
-   * jobs of the group overtake it. After a lease, new deliveries follow the notice at once, so such a broker gets no NACK.
-   */
-  get answerToRevocation(): NackOptions | null {
-    if (this.#settler.broker.knowsForget) return FORGET;
-    return this.hasLostTurn ? null : RELEASE;
-  }
-
   get signal(): AbortSignal {
     return this.#settler.runOf(this).signal;
   }
@@ -215,7 +204,7 @@ export class IncomingMessage implements Job {
   async postpone(delayMs: number): Promise<boolean> {
     checkDelay('postpone', delayMs);
     const { broker } = this.#settler;
-    if (!broker.knowsKeys) throw broker.lacks('postpone', 'postpone a job', 'Use Lockstep 0.7 or newer, or nack.');
+    if (!broker.isLockstep) throw broker.lacks('postpone', 'postpone a job', 'Use Lockstep 0.10 or newer, or nack.');
     return this.nack({ delayMs, headers: { action: 'postpone' } });
   }
 
@@ -253,7 +242,7 @@ export class IncomingMessage implements Job {
     if (!requeue) headers.unshift(['requeue', 'false']);
     // The job has timed out, and the broker has counted that failure and delivered the job again. The NACK applies to
     // this new delivery, which has not run, so it must not count as another failure.
-    else if (delayMs === undefined && this.#settler.broker.knowsWorkers && this.source.hasCopyOf?.(this) === true)
+    else if (delayMs === undefined && this.#settler.broker.isLockstep && this.source.hasCopyOf?.(this) === true)
       headers.push(['action', 'release']);
     if (error !== undefined) headers.push(errorHeader(error));
     if (delayMs === undefined) return headers;

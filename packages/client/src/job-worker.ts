@@ -1,3 +1,4 @@
+import { FORGET } from './incoming-message.ts';
 import { isTemporaryError, StompClientError } from './connection/client-error.ts';
 import type { ClientWorker, NackOptions } from './api.ts';
 import type { HandlerTurns } from './handler-turns.ts';
@@ -165,7 +166,7 @@ export class JobWorker implements ClientWorker {
  * would name that later delivery.
  */
 export function outcomeOfUnfinished(job: IncomingMessage): HandlerOutcome {
-  return job.isRevoked && !job.isSuperseded && !job.isStale ? (job.answerToRevocation ?? 'left') : 'left';
+  return job.isRevoked && !job.isSuperseded && !job.isStale ? FORGET : 'left';
 }
 
 function settle(message: IncomingMessage, outcome: HandlerOutcome): Promise<boolean> | null {

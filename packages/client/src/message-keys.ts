@@ -18,7 +18,7 @@ export interface KeyReceipt {
 export function headersOfKey(call: string, key: unknown, action: string, broker: BrokerAbilities): HeaderList {
   if (typeof key !== 'string' || key === '')
     throw new StompClientError('misuse', `${call}: the key must be a string, not ${describeValue(key)}`);
-  if (!broker.knowsKeys) throw lacksKeys(call, broker);
+  if (!broker.isLockstep) throw lacksKeys(call, broker);
   const name = [KEY_HEADER, key] as const;
   return action === 'keep' ? [name] : [name, ['lockstep-key-action', action]];
 }
@@ -35,5 +35,5 @@ export function keyOptionHeaders(
 }
 
 export function lacksKeys(call: string, broker: BrokerAbilities): StompClientError {
-  return broker.lacks(call, 'know a message by its key', 'Use Lockstep 0.7 or newer.');
+  return broker.lacks(call, 'know a message by its key', 'Use Lockstep 0.10 or newer.');
 }

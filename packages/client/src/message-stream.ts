@@ -1,5 +1,5 @@
 import { Backlog } from './backlog.ts';
-import { RELEASE } from './incoming-message.ts';
+import { FORGET, RELEASE } from './incoming-message.ts';
 import { isTopicAddress } from './topic-gaps.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
@@ -367,8 +367,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (copies?.last === message) this.#copies.delete(message.ackId);
     if (copies !== undefined && (copies.last !== message || copies.isSettled)) return false;
     if (!message.isRevoked) return true;
-    const answer = message.answerToRevocation;
-    if (answer !== null) message.nack(answer).catch(() => {});
+    message.nack(FORGET).catch(() => {});
     return false;
   }
 

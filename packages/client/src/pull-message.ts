@@ -20,7 +20,7 @@ export async function pullMessage(
   const { waitMs = 0, signal } = options;
   if (waitMs !== Infinity) checkMs('pull', 'waitMs', waitMs, 0);
   // Other brokers would ignore the header, and never say that they have nothing.
-  if (!broker.knowsPulls) throw broker.lacks('pull', 'answer a pull', 'Use Lockstep 0.10 or newer, or subscribe.');
+  if (!broker.isLockstep) throw broker.lacks('pull', 'answer a pull', 'Use Lockstep 0.10 or newer, or subscribe.');
   const endMs = clock.monotonicMs() + waitMs;
   const header = (ms: number): HeaderList => [[PULL, ms === Infinity ? 'forever' : String(Math.max(0, Math.ceil(ms)))]];
   const headers = [...header(waitMs), ...toHeaderList(options.headers)];

@@ -19,14 +19,14 @@ export async function readCounts(
   const name = ONE_QUEUE.exec(queue)?.[1];
   if (name === undefined)
     throw new StompClientError('misuse', 'counts: the destination must be one queue, such as /queue/orders');
-  if (!client.broker.knowsWorkers) throw client.broker.lacks('counts', 'count a queue', 'Use Lockstep 0.6 or newer.');
+  if (!client.broker.isLockstep) throw client.broker.lacks('counts', 'count a queue', 'Use Lockstep 0.10 or newer.');
   const reply = await client.request(STATISTICS + name, '', options);
   const text = reply.text();
   const read = (key: string): number => Number(new RegExp(`>${key}</string>\\s*<long>(\\d+)`).exec(text)?.[1]);
   const running = read('inflightCount');
   return {
     waiting: read('size') - running,
-    delayed: read('delayedCount') || 0,
+    delayed: read('delayedCount'),
     running,
     consumers: read('consumerCount'),
     entered: read('enqueueCount'),

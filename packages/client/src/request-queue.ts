@@ -118,7 +118,7 @@ export class RequestQueue {
     renew((request, signal) => this.#untilAborted(this.#add(request), signal));
     for (const [id, request] of earlier) {
       // A broker that knows no keys would deliver even a `removeKey` or a `hasKey` as a message.
-      const isMisread = !broker.knowsKeys && request.frames.some(({ headers }) => hasHeader(headers, KEY_HEADER));
+      const isMisread = !broker.isLockstep && request.frames.some(({ headers }) => hasHeader(headers, KEY_HEADER));
       if (isMisread) request.reject(failureOf(request, lacksKeys('send', broker)));
       else this.#requests.set(id, request);
     }

@@ -145,12 +145,13 @@ t.test('a node that cannot check the login counts as unreachable', async (t) => 
   const bench = new ClientBench();
   const [one, two] = [await bench.broker('one'), await bench.broker('two')];
   const message = 'the directory is down; try again later';
-  one.onFrame = (_, session) => (session.refuse({ message }), true);
+  one.onFrame = (_, session) => (session.refuse({ message, 'error-code': 'unavailable' }), true);
   await t.rejects(bench.connect('tcp://one:61613'), { code: 'refused', message });
   await t.rejects(bench.connect('failover:(tcp://one:61613)?maxReconnectAttempts=3'), { message });
   const client = await bench.connect(`${FAILOVER}&maxReconnectDelay=100`);
   t.equal(bench.events.at(-1), 'connected two', 'another node may reach the directory');
-  two.onFrame = (_, session) => two.frames.length < 30 && (session.refuse({ message }), true);
+  two.onFrame = (_, session) =>
+    two.frames.length < 30 && (session.refuse({ message, 'error-code': 'unavailable' }), true);
   two.session.refuse({ message: 'out' });
   await bench.until(() => two.frames.length === 30 && client.isConnected);
 });
@@ -162,10 +163,11 @@ for (const message of [
   t.test(`the client tries the other nodes if ${message}`, async (t) => {
     const bench = new ClientBench();
     const [one, two] = [await bench.broker('one'), await bench.broker('two')];
-    one.onFrame = (_, session) => (session.refuse({ message }), true);
+    one.onFrame = (_, session) => (session.refuse({ message, 'error-code': 'limit-reached' }), true);
     const client = await bench.connect(`${FAILOVER}&maxReconnectDelay=100`);
     t.same(bench.events, ['connected two']);
-    two.onFrame = (_, session) => two.frames.length < 30 && (session.refuse({ message }), true);
+    two.onFrame = (_, session) =>
+      two.frames.length < 30 && (session.refuse({ message, 'error-code': 'limit-reached' }), true);
     two.session.refuse({ message: 'out' });
     await bench.until(() => two.frames.length === 30 && client.isConnected);
 

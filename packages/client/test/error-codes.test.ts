@@ -1,4 +1,4 @@
-// The client acts on the code of an ERROR, whatever its text says. Other tests have the texts of older brokers.
+// The client acts on the code of an ERROR, whatever its text says.
 import t from 'tap';
 
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';

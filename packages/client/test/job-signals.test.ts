@@ -67,7 +67,7 @@ t.test('at the deadline of close, a job returns to its queue without a failed at
     t.equal(await codeOf(client.close({ timeoutMs: -1 })), 'misuse');
     const closing = client.close({ timeoutMs: 60_000 });
     await bench.pass(59_000);
-    t.same(one.said, []);
+    t.same(one.said, ['UNSUBSCRIBE'], 'the worker drains');
     await bench.pass(1100);
     await closing;
     t.same([one.said.filter((frame) => frame !== 'UNSUBSCRIBE'), reason()], [['DISCONNECT'], 'closed']);
@@ -98,7 +98,7 @@ t.test(
     await bench.connect(FAILOVER, { onDisconnected: (error) => errors.push(error) });
     for (const blockedMs of [25_000, 0]) {
       bench.frozenMs += blockedMs;
-      one.session.refuse({ message: 'No heart-beat for 20000 ms' });
+      one.session.refuse({ message: 'No heart-beat for 20000 ms', 'error-code': 'timed-out' });
       await bench.pass(1000);
     }
     t.match(errors[0], {
@@ -112,8 +112,8 @@ t.test(
 t.test('a schedule never reaches a broker that would take it for a message', async (t) => {
   const bench = new ClientBench();
   const [one, two] = [await bench.broker('one'), await bench.broker('two')];
-  one.connectedHeaders = { ...LOCKSTEP, server: 'lockstep/0.6.0' };
-  two.connectedHeaders = LOCKSTEP;
+  one.connectedHeaders = LOCKSTEP;
+  two.connectedHeaders = { server: 'ActiveMQ/5.17.2' };
   const client = await bench.connect(FAILOVER);
   const destination = '/queue/a';
   for (const wrong of [{}, { cron: '* * * * *', periodMs: 1 }, { periodMs: 1, timeZone: 'UTC' }, { periodMs: 0 }])
@@ -150,7 +150,7 @@ t.test('a job that hangs keeps only one place of its worker', async (t) => {
   one.session.deliver(id, '2');
   await bench.pass(100);
   t.same([jobs.map(({ signal }) => signal.aborted), one.said], [[false, true, true, false], ['NACK ack-1']]);
-  t.equal(one.frames[0]!.header('action'), 'release');
+  t.equal(one.frames[0]!.header('action'), 'forget');
 });
 
 t.test('a job that has returned for the timeout of another one does not run twice at its worker', async (t) => {

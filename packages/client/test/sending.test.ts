@@ -111,7 +111,7 @@ t.test('no send is blamed for an expired token, however often that ends the conn
   one.connectedHeaders = LOCKSTEP;
   one.onFrame = (frame, session) => {
     const isCut = frame.command === 'SEND' && one.sessions.length < 4;
-    if (isCut) session.refuse({ message: 'The token of ann has expired: log in again' });
+    if (isCut) session.refuse({ message: 'The token of ann has expired: log in again', 'error-code': 'login-expired' });
     return isCut;
   };
   const client = await bench.connect('failover:(tcp://one:61613)');
@@ -123,7 +123,7 @@ t.test('the ERROR for missed heart-beats counts as a lost connection, however of
   const one = await bench.broker('one');
   one.onFrame = (frame, session) => {
     const isCut = frame.command === 'SEND' && one.sessions.length < 4;
-    if (isCut) session.refuse({ message: 'No heart-beat for 2000 ms' });
+    if (isCut) session.refuse({ message: 'No heart-beat for 2000 ms', 'error-code': 'timed-out' });
     return isCut;
   };
   const client = await bench.connect('failover:(tcp://one:61613)');

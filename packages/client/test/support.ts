@@ -196,7 +196,7 @@ export class ClientBench {
 }
 
 /** What Lockstep says in CONNECTED. */
-export const LOCKSTEP: Readonly<Record<string, string>> = { server: 'lockstep/0.5.0', 'on-refusal': 'continue' };
+export const LOCKSTEP: Readonly<Record<string, string>> = { server: 'lockstep/0.10.0', 'on-refusal': 'continue' };
 
 export const FAILOVER: string = 'failover:(tcp://one:61613,tcp://two:61613)?randomize=false';
 

@@ -5,10 +5,10 @@ import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 import type { ScriptedBroker } from './support.ts';
 
 /** A worker whose jobs end when the test says so. */
-async function startWorker(options: WorkOptions, uri: string = FAILOVER, server = LOCKSTEP['server']!) {
+async function startWorker(options: WorkOptions, uri: string = FAILOVER) {
   const bench = new ClientBench();
   const [one, two] = [await bench.broker('one'), await bench.broker('two')];
-  one.connectedHeaders = two.connectedHeaders = { ...LOCKSTEP, server };
+  one.connectedHeaders = two.connectedHeaders = LOCKSTEP;
   const client = await bench.connect(uri);
   const jobs = new Map<string, { end: () => void; fail: (error: unknown) => void }>();
   const handler = ({ id }: { id: string }) => new Promise<void>((end, fail) => jobs.set(id, { end, fail }));
@@ -77,7 +77,7 @@ t.test('the jobs of a group run one after the other, beside those of other group
 });
 
 t.test('a worker that stops releases the jobs that it has not started, but no copy of a running one', async (t) => {
-  const { bench, one, worker, jobs, deliver } = await startWorker({ concurrency: 2 }, FAILOVER, 'lockstep/0.6.0');
+  const { bench, one, worker, jobs, deliver } = await startWorker({ concurrency: 2 });
   await deliver(one, ['1', '2'], { JMSXGroupID: 'g' });
   await deliver(one, ['1'], { JMSXGroupID: 'g', redelivered: 'true' });
   void worker.stop();
@@ -150,10 +150,10 @@ t.test('stop starts no further job, and waits for a running one however long it 
   void worker.stop().then(() => (isStopped = true));
   await deliver(one, ['2']);
   await bench.pass(3_600_000);
-  t.same([[...jobs.keys()], one.said, isStopped], [['1'], [], false]);
+  t.same([[...jobs.keys()], one.said, isStopped], [['1'], ['UNSUBSCRIBE', 'NACK ack-2'], false]);
   jobs.get('1')!.end();
   await bench.run(() => worker.done);
-  t.same(one.said, ['ACK ack-1', 'UNSUBSCRIBE']);
+  t.same(one.said.slice(2), ['ACK ack-1', 'UNSUBSCRIBE']);
 });
 
 t.test('close gives running jobs 30 seconds', async (t) => {
@@ -163,7 +163,7 @@ t.test('close gives running jobs 30 seconds', async (t) => {
   await bench.pass(29_000);
   jobs.get('1')!.end();
   await bench.run(() => closing);
-  t.same(one.said, ['ACK ack-1', 'DISCONNECT']);
+  t.same(one.said, ['UNSUBSCRIBE', 'ACK ack-1', 'DISCONNECT']);
 });
 
 t.test('a worker whose client gives up says so', async (t) => {
@@ -208,8 +208,8 @@ t.test(
   },
 );
 
-t.test('a worker releases the buffered jobs that it has lost, and runs those that have come again', async (t) => {
-  const { bench, one, jobs, subscribe, deliver } = await startWorker({ concurrency: 4 }, FAILOVER, 'lockstep/0.6.0');
+t.test('a worker gives up the buffered jobs that it has lost, and runs those that have come again', async (t) => {
+  const { bench, one, jobs, subscribe, deliver } = await startWorker({ concurrency: 4 });
   t.equal(subscribe.header('lockstep-worker'), 'true');
   await deliver(one, ['1', '2', '3'], { JMSXGroupID: 'g' });
   one.session.deliver(subscribe.header('id')!, 'revoked', 'ack-1\nack-2\nack-3');
@@ -218,27 +218,22 @@ t.test('a worker releases the buffered jobs that it has lost, and runs those tha
   await bench.pass(100);
   t.same([...jobs.keys()], ['1', '3']);
   t.same(one.said, ['ACK ack-1', 'NACK ack-2']);
-  t.equal(one.frames[1]!.header('action'), 'release');
+  t.equal(one.frames[1]!.header('action'), 'forget');
 });
 
 t.test('after a lease, a worker sends no NACK that could return a new delivery', async (t) => {
-  for (const [server, actions] of [
-    ['lockstep/0.10.0', ['ACK undefined', 'NACK forget']],
-    ['lockstep/0.9.0', ['ACK undefined']],
-  ] as const) {
-    const { bench, one, jobs, subscribe, deliver } = await startWorker({ prefetch: 2 }, FAILOVER, server);
-    await deliver(one, ['1', '2'], { JMSXGroupID: 'g' });
-    one.session.deliver(subscribe.header('id')!, 'revoked', 'ack-1\nack-2', { 'revoked-by': 'lease' });
-    await bench.pass(100);
-    jobs.get('1')!.end();
-    await bench.pass(100);
-    const said = one.frames.map((frame) => `${frame.command} ${frame.header('action')}`);
-    t.same([[...jobs.keys()], said], [['1'], actions], server);
-  }
+  const { bench, one, jobs, subscribe, deliver } = await startWorker({ prefetch: 2 });
+  await deliver(one, ['1', '2'], { JMSXGroupID: 'g' });
+  one.session.deliver(subscribe.header('id')!, 'revoked', 'ack-1\nack-2', { 'revoked-by': 'lease' });
+  await bench.pass(100);
+  jobs.get('1')!.end();
+  await bench.pass(100);
+  const said = one.frames.map((frame) => `${frame.command} ${frame.header('action')}`);
+  t.same([[...jobs.keys()], said], [['1'], ['ACK undefined', 'NACK forget']]);
 });
 
 t.test('a job that fails after its acknowledgement timeout releases its next delivery', async (t) => {
-  const { bench, one, jobs, deliver } = await startWorker({}, FAILOVER, 'lockstep/0.6.0');
+  const { bench, one, jobs, deliver } = await startWorker({});
   await deliver(one, ['1']);
   await deliver(one, ['1'], { redelivered: 'true' });
   jobs.get('1')!.fail(new Error('late'));
@@ -267,7 +262,7 @@ t.test('close waits for a first job that calls it', async (t) => {
   await bench.pass(100);
   end();
   await bench.pass(100);
-  t.same(one.said.slice(2), ['ACK ack-1', 'UNSUBSCRIBE', 'DISCONNECT']);
+  t.same(one.said.slice(2), ['UNSUBSCRIBE', 'ACK ack-1', 'UNSUBSCRIBE', 'DISCONNECT']);
 });
 
 function refuseOnce(broker: ScriptedBroker, command: string): void {

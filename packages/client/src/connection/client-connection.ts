@@ -1,7 +1,6 @@
 import { encodeUtf8, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
 import type { ClientCommand, Command, ErrorCode, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
-import { errorCodeInText, maxSubscriptionsInText } from '../upgrade/error-texts.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
 import { describeEndpoint, setInputTimer } from './streams.ts';
@@ -390,14 +389,13 @@ export function toClientError(frame: ReceivedFrame): StompClientError {
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
   const isTemporary = frame.header('refused') === 'temporary';
-  return new StompClientError('refused', message, undefined, advice || undefined, isTemporary, causeOf(frame, message));
+  return new StompClientError('refused', message, undefined, advice || undefined, isTemporary, causeOf(frame));
 }
 
-function causeOf(frame: ReceivedFrame, message: string): Pick<StompClientError, 'errorCode' | 'maxSubscriptions'> {
-  const code = frame.header('error-code') as ErrorCode | undefined;
-  const limit = code === undefined ? maxSubscriptionsInText(message) : frame.header('max-subscriptions');
+function causeOf(frame: ReceivedFrame): Pick<StompClientError, 'errorCode' | 'maxSubscriptions'> {
+  const limit = frame.header('max-subscriptions');
   return {
-    errorCode: code ?? errorCodeInText(message),
+    errorCode: frame.header('error-code') as ErrorCode | undefined,
     maxSubscriptions: limit === undefined ? undefined : Number(limit),
   };
 }

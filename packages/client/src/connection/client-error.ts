@@ -57,8 +57,8 @@ export class StompClientError extends Error {
   /** Lockstep has refused the call for a cause that passes, such as a full queue. The same call may succeed later. */
   readonly isTemporary: boolean;
   /**
-   * Why Lockstep has refused the call or ended the connection, such as `queue-full`. Other brokers give no such code, and
-   * Lockstep 0.9.0 and earlier only for common causes. Later versions may add codes.
+   * Why Lockstep has refused the call or ended the connection, such as `queue-full`. Other brokers give no such code.
+   * Later versions may add codes.
    */
   readonly errorCode: ErrorCode | undefined;
   /** The limit that has refused a further subscription, with the `errorCode` `limit-reached`. */

@@ -162,7 +162,7 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
   wantsToStart(searchedMs: number): boolean {
     const { job, states } = this;
     if (this.reason !== null || job.isRevoked || this.isCancelled) return false;
-    if (searchedMs === 0 || !states.stream.client.broker.knowsWorkers) return true;
+    if (searchedMs === 0 || !states.stream.client.broker.isLockstep) return true;
     if (this.#worker.isStopping) return searchedMs < stoppingSearchMs;
     // A timeout would cost the job an attempt, or give it to a second worker while it runs. So the job returns to its
     // place in the queue, and the search goes on without it.

@@ -227,7 +227,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
       for (const states of this.#states.values()) states.flush();
     } else if (this.isConnected) {
       if (this.#heartBeatMs > 0) this.#wakeCheck = new WakeCheck(this, this.#runtime.clock, this.#heartBeatMs);
-      if (!this.broker.knowsWorkers) for (const call of this.#scheduling) call.abort();
+      if (!this.broker.isLockstep) for (const call of this.#scheduling) call.abort();
     } else {
       for (const states of this.#states.values()) states.handleLoss();
       this.#runs.handleLoss();
@@ -289,8 +289,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     checkDestination(call, queue);
     if (!SINGLE_QUEUE.test(queue))
       throw new StompClientError('misuse', `${call}: the destination must be one queue, such as /queue/orders`);
-    if (!this.broker.isLockstep || !this.broker.hasStreams)
-      throw this.broker.lacks(call, 'keep the state of a job', 'Use send, or request.');
+    if (!this.broker.isLockstep) throw this.broker.lacks(call, 'keep the state of a job', 'Use send, or request.');
   }
 
   /**
@@ -308,8 +307,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
       throw new StompClientError('misuse', `${call}: the name must be a string, not ${describeValue(name)}`);
     checkDestination(call, destination);
     checkNotAborted(signal);
-    const refusal = (): Error => this.broker.lacks(call, 'name a schedule', 'Use Lockstep 0.6 or newer.');
-    if (!this.broker.knowsWorkers) throw refusal();
+    const refusal = (): Error => this.broker.lacks(call, 'name a schedule', 'Use Lockstep 0.10 or newer.');
+    if (!this.broker.isLockstep) throw refusal();
     const sending = new AbortController();
     const stopListening = onAbort(signal, () => sending.abort(signal!.reason));
     this.#scheduling.add(sending);

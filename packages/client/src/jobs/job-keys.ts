@@ -113,9 +113,9 @@ export class JobKeys {
     id: string,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<string | null> {
-    const { knowsKeys, continuesAfterRefusal } = this.#client.broker;
+    const { isLockstep, continuesAfterRefusal } = this.#client.broker;
     const isPaused = this.#clock.monotonicMs() < this.#refusedAtMs + refusedPauseMs;
-    if (!isKeyedId(id) || !knowsKeys || !continuesAfterRefusal || isPaused) return null;
+    if (!isKeyedId(id) || !isLockstep || !continuesAfterRefusal || isPaused) return null;
     try {
       return await this.#client.requestKey(call, this.#queue, id, options);
     } catch (error) {
