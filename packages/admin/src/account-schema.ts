@@ -15,9 +15,7 @@ const left: Readonly<Record<LeaveReason, z.ZodType<number>>> = {
   displaced: countSchema('Destroyed to meet a limit'),
   dropped: countSchema('Destroyed after a NACK'),
   lost: countSchema('Destroyed by `repair`, because their records were damaged'),
-  outdated: countSchema(
-    'Replaced or removed by their keys; absent while the master is older than 0.7.0',
-  ).exactOptional(),
+  outdated: countSchema('Replaced or removed by their keys').exactOptional(),
 };
 
 export const accountSchema: z.ZodType<QueueAccount> = z

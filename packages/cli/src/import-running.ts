@@ -88,22 +88,22 @@ function describeChange(document: SettingsDocument | undefined, change: ChangeRe
 /**
  * Begins an import, and sends all lines of the export but the closing one, which it returns.
  *
- * A backup or a file of `members rejoin` also has lines with a saved log or state, which a master of an earlier version
- * takes for damage. They are therefore left out, unless the receiver is known to ignore them (`isThisVersion`).
+ * A backup or a file of `members rejoin` also has lines with a saved log or state, which the receiver ignores.
+ * They are left out, unless the receiver is this process (`isLocal`).
  */
 export async function sendExport(
   { file, damages }: CheckedExport,
   flags: CheckExportFlags,
   blocks: BlockSender,
   machine: MachinePorts,
-  isThisVersion = false,
+  isLocal = false,
 ): Promise<string> {
   const queue = readTargetQueue(flags);
   const select = readItemSelector(flags);
   const isWhole = queue === null && (flags.only ?? flags.host) === undefined;
   const bar = new ProgressBar('importing', flags.json === true);
   await blocks.begin();
-  if (isWhole && damages.length === 0 && (isThisVersion || !(await hasLogOrState(file, machine))))
+  if (isWhole && damages.length === 0 && (isLocal || !(await hasLogOrState(file, machine))))
     return sendUnchanged(file, blocks, bar, machine);
   const { version, origin } = await readHead(file, machine);
   const lines = new ExportRewriter(queue);

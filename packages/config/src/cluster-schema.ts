@@ -49,7 +49,7 @@ export const clusterSection = sectionKey('Without `members`, the logical broker 
     'Run this node as a witness, which votes but has no queues and serves no clients. This cannot change once the node is a member. Fewer than half of the members can be witnesses.',
   ).prefault(false),
   holdFeatureLevel: flagKey(
-    'Keep the feature level from rising, so that an upgrade can be undone: see docs/operate/upgrades.md. Prefer the variable `LOCKSTEP_HOLD_FEATURE_LEVEL`, because versions before 0.9.0 refuse this key.',
+    'Keep the feature level from rising, so that an upgrade can be undone: see docs/operate/upgrades.md. The variable `LOCKSTEP_HOLD_FEATURE_LEVEL` sets it too.',
   ).prefault(false),
   refusedMeansDead: flagKey(
     'Treat a member that refuses connections as dead, so that another node takes over at once. Use `false` with a proxy between the nodes.',

@@ -1,6 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { futimesSync, readFileSync, watch } from 'node:fs';
-import type { FSWatcher } from 'node:fs';
+import { futimesSync, readFileSync } from 'node:fs';
 import { link, open, readdir, readFile, rename, rm, unlink } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,17 +8,10 @@ import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 
 import { freeDiskSpace } from './free-disk-space.ts';
-import {
-  describeThisProcess,
-  findLiveHolder,
-  flock,
-  formatHolder,
-  isRunning,
-  leaseMs,
-  readLock,
-} from './lock-holder.ts';
+import { describeThisProcess, findLiveHolder, flock, formatHolder, leaseMs, readLock } from './lock-holder.ts';
 import type { LiveHolder, OnLockWait } from './lock-holder.ts';
 import type { NodeDisk } from './node-disk.ts';
+import { isRunning } from './running-processes.ts';
 
 const LOCK_NAME = 'lock';
 const renewEveryMs = leaseMs / 5;
@@ -51,7 +43,6 @@ export class DataLock {
   readonly #file: FileHandle;
   readonly #content: string;
   readonly #timer: NodeJS.Timeout;
-  readonly #watcher: FSWatcher | null = null;
   /** By the wall clock, because the monotonic one stands still while a machine sleeps. */
   #renewedMs = 0;
   #state: 'held' | 'lost' | 'released' = 'held';
@@ -63,17 +54,6 @@ export class DataLock {
     this.#content = content;
     // If a renewal fails, `#requireHeld` renews the lock before the next change to the disk.
     this.#timer = setInterval(() => void this.#renew().catch(() => {}), renewEveryMs).unref();
-    // A process of version 0.2 or earlier in another container replaces the lock without waiting for its lease, so the
-    // file is watched. Only Linux has such containers.
-    if (process.platform !== 'linux') return;
-    try {
-      this.#watcher = watch(this.#path, { persistent: false }, () => this.#verify(this.#renewedMs)).on(
-        'error',
-        () => {},
-      );
-    } catch {
-      // Without a watcher, the next renewal notices a replaced lock.
-    }
   }
 
   /**
@@ -103,7 +83,6 @@ export class DataLock {
     if (this.#state === 'released') return;
     this.#state = 'released';
     clearInterval(this.#timer);
-    this.#watcher?.close();
     const isOwn = (await readFile(this.#path, 'utf8').catch(() => null)) === this.#content;
     try {
       if (isOwn) await unlink(this.#path);

@@ -1,15 +1,17 @@
 import { spawn } from 'node:child_process';
-import { lstat, open, readdir, readFile, readlink } from 'node:fs/promises';
+import { lstat, open, readlink } from 'node:fs/promises';
 import { hostname, uptime } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+
+import { isRunning, readOrEmpty, readStartTime } from './running-processes.ts';
+import { isOldHolderRunning } from './upgrade/old-lock.ts';
 
 /** A lock whose holder cannot be examined from here is free when it has not been renewed for this long. */
 export const leaseMs = 10_000;
 const watchEveryMs = 200;
-const journalWatchMs = 1000;
 
-/** The content of a lock file, one field in each line. Versions up to 0.2 write and read only the first four. */
+/** The content of a lock file, one field in each line. */
 interface Holder {
   readonly pid: number;
   /** Start time of the process, in kernel ticks since boot; empty if unknown. */
@@ -17,7 +19,7 @@ interface Holder {
   /** Identifies the running Linux kernel; empty on other systems. */
   readonly boot: string;
   readonly unique: string;
-  /** Null: the holder is a version up to 0.2, which does not renew its lock. */
+  /** Null: the lock has only the fields above (`upgrade/old-lock.ts`). */
   readonly host: string | null;
   /** The process namespace in which `pid` is valid; empty on systems without namespaces. */
   readonly namespace: string;
@@ -41,58 +43,6 @@ export class UnreadableLockError extends Error {
 
 /** Stands for a process namespace that is unknown, because `/proc` is missing or belongs to another namespace. */
 const unknownNamespace = '?';
-
-function readOrEmpty(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch(() => '');
-}
-
-async function readStartTime(pid: number | string): Promise<string | null> {
-  const stat = await readOrEmpty(`/proc/${pid}/stat`);
-  // The name in parentheses may contain any character. The state follows it, and 19 fields later the start time.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  // A zombie has ended; its parent has not collected its exit status yet.
-  return fields[0] === 'Z' || fields[0] === 'X' ? null : (fields[19] ?? '');
-}
-
-/** Also compares the start time, because process ids are reused. */
-export async function isRunning(pid: number, started: string): Promise<boolean> {
-  try {
-    process.kill(pid, 0);
-  } catch (error) {
-    // EPERM: the process exists, but belongs to another user.
-    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
-  }
-  return (await readStartTime(pid)) === started;
-}
-
-/**
- * Looks for the holder among the processes of other containers. They are visible if this process runs on the
- * containers' host.
- */
-async function isRunningInContainer({ pid, started }: Holder): Promise<boolean> {
-  for (const name of await readdir('/proc').catch(() => [])) {
-    if (!/^\d+$/.test(name) || (await readStartTime(name)) !== started) continue;
-    if (new RegExp(`^NSpid:.*\\t${pid}$`, 'm').test(await readOrEmpty(`/proc/${name}/status`))) return true;
-  }
-  return false;
-}
-
-/**
- * Whether the journal's files grow. A holder of version 0.2 or earlier does not renew its lock, so this is its only
- * sign of life if it runs in a container that is not visible from here.
- */
-async function isJournalGrowing(directory: string): Promise<boolean> {
-  const journal = join(directory, 'journal');
-  const measure = async (): Promise<string> => {
-    const names = await readdir(journal).catch(() => []);
-    const files = await Promise.all(names.map((name) => lstat(join(journal, name)).catch(() => null)));
-    return files.map((file) => file?.size).join();
-  };
-  const before = await measure();
-  if (before === '') return false;
-  await delay(journalWatchMs);
-  return (await measure()) !== before;
-}
 
 export async function describeThisProcess(): Promise<Omit<Holder, 'unique' | 'hasFlock'>> {
   const { pid } = process;
@@ -184,10 +134,7 @@ async function probeFlock(path: string): ReturnType<typeof flock> {
 async function examine(path: string, holder: Holder, renewedMs: number): Promise<boolean | null> {
   const self = await describeThisProcess();
   const { pid, started, boot, host } = holder;
-  if (host === null) {
-    if (boot !== self.boot) return false;
-    return (await isRunning(pid, started)) || (await isRunningInContainer(holder)) || isJournalGrowing(dirname(path));
-  }
+  if (host === null) return boot === self.boot && isOldHolderRunning(dirname(path), pid, started);
   const isFromEarlierBoot = renewedMs < Date.now() - Math.max(uptime() * 1000, leaseMs);
   if (boot === '' || boot !== self.boot) {
     if (host !== self.host) return null;

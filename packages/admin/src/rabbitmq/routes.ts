@@ -84,11 +84,6 @@ function selectColumns(request: FastifyRequest, row: Row): Row {
   return columnSelector(request)(row);
 }
 
-/** A master of an earlier version reports no `consumedPerSecond`. The rate then includes destroyed messages. */
-function consumedRateOf({ consumedPerSecond, outPerSecond }: QueueFigures): number {
-  return consumedPerSecond ?? outPerSecond;
-}
-
 /** Redeliveries are not counted. */
 function countersOf({ entered, left }: NonNullable<QueueStatus['account']>, unsettled: number): Row {
   const ack = left.acknowledged + left.forwarded;
@@ -105,9 +100,9 @@ function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
     message_stats: {
       ...(account && countersOf(account, unsettled)),
       publish_details: { rate: inPerSecond },
-      deliver_get_details: { rate: consumedRateOf(queue) },
-      deliver_details: { rate: consumedRateOf(queue) },
-      ack_details: { rate: consumedRateOf(queue) },
+      deliver_get_details: { rate: queue.consumedPerSecond ?? 0 },
+      deliver_details: { rate: queue.consumedPerSecond ?? 0 },
+      ack_details: { rate: queue.consumedPerSecond ?? 0 },
     },
   };
 }
@@ -231,7 +226,7 @@ async function sumQueues(request: FastifyRequest): Promise<QueueFigures & Record
     for (const queue of queues) {
       for (const key of keys) sum[key] += queue[key] ?? 0;
       if (queue.account) sum.ack += queue.account.left.acknowledged + queue.account.left.forwarded;
-      sum.consumedPerSecond += consumedRateOf(queue);
+      sum.consumedPerSecond += queue.consumedPerSecond ?? 0;
     }
   }
   return sum;

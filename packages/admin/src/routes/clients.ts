@@ -32,11 +32,10 @@ const rates = {
   outPerSecond: rate('Messages to clients').exactOptional(),
 };
 
-/** A node of an earlier version reports none of these. */
 const activity = {
   transport: z.enum(['tcp', 'websocket']).exactOptional(),
   tls: z.boolean().exactOptional(),
-  protocol: z.string().exactOptional().describe('`stomp`, or `openwire` for a JMS client; absent before version 0.10'),
+  protocol: z.string().exactOptional().describe('`stomp`, or `openwire` for a JMS client'),
   stompVersion: z.string().exactOptional().describe('Absent for a JMS client').meta({ example: '1.2' }),
   clientId: z.string().exactOptional().describe('The `client-id` of its CONNECT; absent: none'),
   ageMs: countSchema('Time since the client connected').exactOptional(),

@@ -128,8 +128,6 @@ export function addLinkRoutes(server: TypedServer): void {
   server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, query, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.discard(broker, query.messages), 409),
   );
-  // `oversized` is a route of its own, and not a query parameter of the route above. A node of an earlier version would
-  // ignore such a parameter, and delete the whole backlog.
   server.delete(
     '/api/v1/backlogs/:broker/oversized',
     { schema: discardOversized },

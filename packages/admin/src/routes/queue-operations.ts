@@ -143,7 +143,6 @@ export function addQueueAdminRoutes(server: TypedServer): void {
     return sendOutcome(reply, await node.services.queueAdmin.carryOut(order, (queue) => sees(access, queue)));
   };
 
-  // The preview is a route of its own, because a node of an earlier version would ignore a parameter, and purge.
   server.get('/api/v1/queues/:name/contents', { schema: contents }, async ({ params: { name }, node }, reply) => {
     const found = await node.services.queueAdmin.contents(name);
     if (found === null) return reply.code(503).send({ reason: 'no master answers: try again later' });

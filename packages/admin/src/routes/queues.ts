@@ -61,10 +61,10 @@ const status = {
     .describe('The latest failures, until five minutes after their last retry was due'),
   paused: z.boolean().describe('Whether an operator has paused deliveries'),
   topic: z.string().nullable().describe('Topic or topic pattern that the queue is bound to'),
-  account: accountSchema.nullable().exactOptional().describe('Null or absent below feature level 5'),
+  account: accountSchema.nullable().exactOptional().describe('Null or absent: the queue has no account'),
   stream: streamSchema.exactOptional(),
   oldestAgeMs: countSchema(
-    'Approximate time since the oldest message was sent; absent: there is none, or it is from below feature level 6',
+    'Approximate time since the oldest message was sent; absent: there is none, or a version before 0.5.0 has stored it',
   ).exactOptional(),
   inPerSecond: z.number().describe('Messages added per second, over the last five seconds'),
   outPerSecond: z.number().describe('Messages removed per second: acknowledged, expired, moved or dropped'),

@@ -4,7 +4,7 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 interface Column {
   readonly title: string;
-  /** Value to sort by. Undefined: the connection's node does not report it. */
+  /** Value to sort by. Undefined: the connection has none. */
   readonly value: (connection: ConnectionView) => string | number | undefined;
   readonly format?: (value: number) => string;
 }
@@ -29,8 +29,7 @@ const columns: readonly Column[] = [
   { title: 'stomp', value: ({ stompVersion }) => stompVersion },
   { title: 'age', value: ({ ageMs }) => ageMs, format: formatDuration },
   { title: 'sends-to', value: ({ sendsTo }) => sendsTo?.[0]?.destination },
-  // A node of an earlier version speaks only STOMP, and does not say so.
-  { title: 'protocol', value: ({ protocol }) => protocol ?? 'stomp' },
+  { title: 'protocol', value: ({ protocol }) => protocol },
 ];
 
 export const connectionTitles: readonly string[] = columns.map(({ title }) => title);

@@ -82,8 +82,7 @@ async function readBacklogs(url: AdminUrl): Promise<readonly RemoteBacklogView[]
   try {
     return (await askAdmin(url, 'GET', '/api/v1/backlogs')) as readonly RemoteBacklogView[];
   } catch (error) {
-    // The node has just answered the request for its links, so an error here means that it runs an older program or has
-    // lost its master.
+    // The node has just answered the request for its links, so an error here means that it has lost its master.
     if (error instanceof CommandError) return [];
     throw error;
   }

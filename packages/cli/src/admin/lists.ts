@@ -160,7 +160,7 @@ export async function setTime(flags: ClockFlags): Promise<void> {
   printText(flags.json === true ? jsonText(outcome) : text);
 }
 
-/** Example: `every 5 s, 9 times`. Nodes before 0.6.0 report no time zone and no name. */
+/** Example: `every 5 s, 9 times`. */
 function repetitionText({ delayMs, periodMs, repeat, cron, timeZone }: ScheduleView): string {
   const repetition =
     repeat === 0 ? '' : `every ${formatDuration(periodMs)}${repeat === null ? '' : `, ${repeat} times`}`;
@@ -169,8 +169,8 @@ function repetitionText({ delayMs, periodMs, repeat, cron, timeZone }: ScheduleV
 }
 
 /**
- * Returns a line with the version of each node's time zone data, from which a master calculates the runs. Null: the nodes
- * are too old to report it, or the user may see only a virtual host.
+ * Returns a line with the version of each node's time zone data, from which a master calculates the runs. Null: the user
+ * may see only a virtual host.
  */
 async function describeTimeZoneData(flags: StatusFlags): Promise<string | null> {
   const nodes = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/clocks').catch((error: unknown) => {

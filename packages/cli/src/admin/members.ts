@@ -49,8 +49,7 @@ export async function addMember(member: string, flags: ChangeFlags): Promise<voi
   }
   const id = checkedId(member.slice(0, at));
   const { witness = false, standby = false } = flags;
-  // `standby` is sent only if it is true, because nodes of older versions refuse a key that they do not know.
-  const body = { id, address: formatAddress(address), witness, ...(standby ? { standby } : {}) };
+  const body = { id, address: formatAddress(address), witness, standby };
   const url = adminUrlOf(flags);
   const before = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
   await askAdmin(url, 'POST', '/api/v1/members', body);

@@ -1,7 +1,7 @@
 import type { ListedHost } from '@lockstep/admin';
 import { appliesToHost, defaultHost, escapeControls } from '@lockstep/kernel';
 import { configJsonSchema, entriesOf, entryKeys, formatValue, getIn, passwordOf } from '@lockstep/config';
-import type { EntryEdit, EntrySection, SettingsEffect } from '@lockstep/config';
+import type { EntryEdit, EntrySection } from '@lockstep/config';
 import { formatList } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 import { hashUnlessSame } from '@lockstep/security';
@@ -28,8 +28,7 @@ async function edit(change: Edit, flags: SettingsFlags): Promise<void> {
   let aliases = change.aliases ?? [];
   if (flags.keepAliases === true || (addsNames && mayAsk(flags))) {
     const { effect } = await requestChange(entriesPath, change, flags, { dryRun: true });
-    // A node of an earlier version sends no `aliases`.
-    const { aliases: sent = [] } = effect as Partial<SettingsEffect>;
+    const sent = effect.aliases;
     if (sent.length > 0 && (flags.keepAliases === true || (await offerAliases(sent)))) aliases = [...aliases, ...sent];
   }
   await confirmLosses(entriesPath, { ...change, aliases: aliases.length > 0 ? aliases : undefined }, flags);

@@ -8,7 +8,7 @@ import {
   pickDocument,
   readYamlFile,
 } from '@lockstep/config';
-import type { AdoptionResult, ChangeResult, SettingsEffect, SettingsHistoryItem, SettingsView } from '@lockstep/config';
+import type { AdoptionResult, ChangeResult, SettingsHistoryItem, SettingsView } from '@lockstep/config';
 import { escapeControls } from '@lockstep/kernel';
 import { exceedsLoss, formatList, formatTimestamp } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
@@ -159,7 +159,6 @@ function isConflict(error: unknown): boolean {
   return error instanceof CommandError && error.cause === conflictStatus;
 }
 
-/** A node of an earlier version sends no `loss`. */
 function hasGrown({ loss }: ChangeResult, earlier: ChangeResult['loss'] | undefined): boolean {
   return earlier !== undefined && exceedsLoss(loss, earlier);
 }
@@ -169,11 +168,10 @@ export function mayAsk({ yes, dryRun }: Pick<SettingsFlags, 'yes' | 'dryRun'>): 
   return process.stdin.isTTY && yes !== true && dryRun !== true;
 }
 
-/** A node of an earlier version sends no `takesAway`, and perhaps no `losses`. */
 export function needsConfirmation({ effect }: ChangeResult, flags: SettingsFlags): boolean {
-  const { takesAway = false, losses } = effect as Partial<SettingsEffect>;
+  const { takesAway, losses } = effect;
   // Without `--force`, the broker refuses this change, so there is nothing to confirm.
-  if (flags.force !== true && losses?.items.some(({ key }) => key === 'virtualHosts') === true) return false;
+  if (flags.force !== true && losses.items.some(({ key }) => key === 'virtualHosts')) return false;
   // Nobody sees a question in a redirected standard error. Only destroyed messages are worth that wait.
   return effect.destroyed > 0 || (takesAway && process.stderr.isTTY);
 }
@@ -244,8 +242,7 @@ function quoteArgument(value: string): string {
 function printPlan({ differences, effect, warnings }: ChangeResult, print: (text: string) => void): void {
   if (differences.length > 0)
     print([...differences.map(formatDifference), `effect: ${effect.text}`, ...effectLines(effect)].join('\n'));
-  // A node of an earlier version sends no `aliases`.
-  const { aliases = [] } = effect as Partial<SettingsEffect>;
+  const { aliases } = effect;
   const command = escapeControls(`lockstep hosts aliases add ${aliases.map(quoteArgument).join(' ')}`);
   if (aliases.length > 0) printError(`warning: to let these clients enter the default host, run: ${command}`);
   for (const warning of warnings) printError(`warning: ${warning}`);
@@ -258,9 +255,7 @@ export function printChange(result: ChangeResult, flags: SettingsFlags): ChangeR
 }
 
 function describeOutcome(result: ChangeResult): string {
-  const { revision, changed, differences, pending } = result;
-  // A node of an earlier version sends no `overrides`.
-  const { overrides = [] } = result as Partial<ChangeResult>;
+  const { revision, changed, differences, pending, overrides } = result;
   if (differences.length === 0) return `no differences: revision ${revision} stays in force`;
   if (!changed) return `nothing was changed: revision ${revision} stays in force`;
   const nodes = formatList(overrides.map(({ node }) => node));

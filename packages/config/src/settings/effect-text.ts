@@ -88,23 +88,21 @@ export function formatKey(change: Omit<PolicyChange['keys'][number], 'text'>, ol
   return `${change.key}: ${change.old} → ${change.new}${notes.length === 0 ? '' : ` (${notes.join('; ')})`}`;
 }
 
-/** The lines below the summary. The answer of an older node has none. */
-export function effectLines(effect: Partial<SettingsEffect>): readonly string[] {
+/** The lines below the summary. */
+export function effectLines(effect: SettingsEffect): readonly string[] {
   const { policies, losses, access, examined, sideEffects } = effect;
-  const more = (list: { readonly items: readonly unknown[]; readonly count: number } | undefined, what: string) =>
-    list === undefined || list.count === list.items.length
-      ? []
-      : [`  and ${list.count - list.items.length} more ${what}`];
+  const more = (list: { readonly items: readonly unknown[]; readonly count: number }, what: string) =>
+    list.count === list.items.length ? [] : [`  and ${list.count - list.items.length} more ${what}`];
   return [
-    ...(policies?.items ?? []).flatMap(({ text, keys }) => [`  ${text}`, ...keys.map((key) => `    ${key.text}`)]),
+    ...policies.items.flatMap(({ text, keys }) => [`  ${text}`, ...keys.map((key) => `    ${key.text}`)]),
     ...more(policies, 'changes of policies'),
-    ...(losses?.items ?? []).map(({ text }) => `  ${text}`),
+    ...losses.items.map(({ text }) => `  ${text}`),
     ...more(losses, 'losses'),
-    ...(access?.items ?? []).map(({ text }) => `  ${text}`),
+    ...access.items.map(({ text }) => `  ${text}`),
     ...more(access, 'effects on clients'),
     ...(examined === undefined ? [] : [`  ${examined}`]),
-    ...((sideEffects?.count ?? 0) === 0 ? [] : ['side effects:']),
-    ...(sideEffects?.items ?? []).map(({ text }) => `  ${text}`),
+    ...(sideEffects.count === 0 ? [] : ['side effects:']),
+    ...sideEffects.items.map(({ text }) => `  ${text}`),
     ...more(sideEffects, 'side effects'),
   ].map(escapeControls);
 }

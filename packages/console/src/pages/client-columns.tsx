@@ -11,7 +11,7 @@ export const clientColumn: Column<{ readonly client: string }> = {
   value: ({ client }) => client,
 };
 
-/** A column of messages per second. Nodes of earlier versions report none. */
+/** A column of messages per second. */
 export function rateColumn<Item>(title: string, rateOf: (item: Item) => number | undefined): Column<Item> {
   return { key: title, title, isNumber: true, value: (item) => rateOf(item) ?? null, format: rateText };
 }

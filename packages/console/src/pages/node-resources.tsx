@@ -37,13 +37,12 @@ function diskUseOf({ id }: MemberWithRole): Use | null {
 /** Without `journal.hardLimitBytes`, SENDs are refused when this share of the disk is left. */
 const unusedShare = 0.1;
 
-/** The journal beside the size at which SENDs are refused. Nodes of earlier versions report no limits. */
+/** The journal beside the size at which SENDs are refused. */
 function journalUseOf({ id }: MemberWithRole): Use | null {
   const disk = figuresOf(id)?.disk ?? null;
   if (disk === null) return null;
   const { ownBytes, storeBytes = 0, freeBytes, totalBytes, hardLimitBytes } = disk;
   const used = Math.max(ownBytes, storeBytes);
-  if (hardLimitBytes === undefined) return { used, max: 0 };
   return { used, max: hardLimitBytes ?? ownBytes + Math.max(0, freeBytes - unusedShare * totalBytes) };
 }
 

@@ -45,11 +45,7 @@ export function Producers({ destination, topics = null }: ProducersProps): JSX.E
             idOf={({ id }) => id}
             sort={{ key: 'In/s', isDescending: true }}
             foldsAfter={clientsShown}
-            none={
-              connections.some(({ sendsTo }) => sendsTo === undefined)
-                ? 'No producer is known: nodes of an earlier version do not report theirs.'
-                : 'No connected client has sent to it in the last seconds.'
-            }
+            none="No connected client has sent to it in the last seconds."
           />
         )}
       </Loaded>

@@ -14,8 +14,7 @@ import type { LogPosition } from '@lockstep/kernel';
 const noLeader: DiscardOutcome = {
   done: false,
   why: 'no-leader',
-  reason:
-    'no master that can delete these messages has answered: check the master and its version with `lockstep status`',
+  reason: 'no master that can delete these messages has answered: check the master with `lockstep status`',
 };
 
 const oldLevel: DiscardOutcome = { done: false, why: 'refused', reason: forwardsNeedUpgrade };
@@ -73,8 +72,7 @@ export class BacklogService {
 
   /** Gives a broker that has lost its data the kept messages that it durably wants now. */
   async handOver(broker: string): Promise<HandOverOutcome> {
-    const reason =
-      'no master that can hand messages over has answered: check the master and its version with `lockstep status`';
+    const reason = 'no master that can hand messages over has answered: check the master with `lockstep status`';
     const { reply } = await this.#node.requests.handOverBacklog.ask(broker);
     return reply ?? { done: false, why: 'no-leader', reason };
   }
