@@ -92,17 +92,14 @@ export function writeSettlementGroup(
   writeRuns(out, positions, from, to);
 }
 
-/**
- * Like `writeSettlementGroup`, for all positions: the messages are removed for good. `reason` is null below feature
- * level 5, where a member may not know reasons.
- */
+/** Like `writeSettlementGroup`, for all positions: the messages are removed for good. */
 export function writeRemovals(
   out: ByteWriter,
   queue: Uint8Array,
-  reason: LeaveReason | null,
+  reason: LeaveReason,
   positions: readonly number[],
 ): void {
-  if (reason === null || reason === 'dropped')
+  if (reason === 'dropped')
     return writeSettlementGroup(out, queue, outcomeCode.discard, positions, 0, positions.length);
   if (positions.length === 0) return;
   out.prefixed(queue);
@@ -201,13 +198,8 @@ export function writeImportEnd(
 
 /**
  * Builds the command that removes messages from their queue, even if consumers hold them. Missing messages are ignored.
- * `reason`: see `writeRemovals`.
  */
-export function discardCommand(
-  queue: string,
-  positions: readonly number[],
-  reason: LeaveReason | null = null,
-): Uint8Array {
+export function discardCommand(queue: string, positions: readonly number[], reason: LeaveReason): Uint8Array {
   const out = new ByteWriter(0);
   writeSettleHead(out);
   writeRemovals(out, encodeText(queue), reason, positions);

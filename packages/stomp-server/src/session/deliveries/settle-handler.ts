@@ -37,12 +37,12 @@ export class SettleHandler {
   }
 
   nack(frame: Frame): FrameError | null {
-    const action = readNackAction(frame, this.#context);
+    const action = readNackAction(frame);
     if (action instanceof FrameError) return action;
     if (action === 'keep') return this.#keep(frame);
     if (action === FORGET) return this.#forget(frame);
     const text = frame.header('error');
-    return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
+    return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(text) });
   }
 
   /**
@@ -211,18 +211,15 @@ export class SettleHandler {
 }
 
 /** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
-function readNackAction(frame: Frame, context: SessionContext): SettlementAction | 'keep' | FrameError {
+function readNackAction(frame: Frame): SettlementAction | 'keep' | FrameError {
   const asked = readHeaders(frame, nackHeaders);
   if (asked instanceof FrameError) return asked;
   const { action, delayMs, isRequeued } = asked;
   const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
   if (outcome === 'release') return { outcome: 'return' };
   if (outcome === 'forget') return FORGET;
-  if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
-  if (outcome === 'keep') return context.refuseUnsupported('pulls', 'NACK', 'action keep') ?? outcome;
-  if (outcome === 'rollback') return context.refuseUnsupported('rollbacks', 'NACK', 'action rollback') ?? { outcome };
-  const refusal = outcome === 'postpone' ? context.refuseUnsupported('postponements', 'NACK', 'action postpone') : null;
-  if (refusal !== null) return refusal;
+  if (outcome === 'keep') return outcome;
+  if (outcome === 'dead-letter' || outcome === 'discard' || outcome === 'rollback') return { outcome };
   if (delayMs !== null) return { outcome: outcome === 'postpone' ? 'return' : 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';
