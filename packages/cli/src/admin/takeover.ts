@@ -60,7 +60,6 @@ function describeTakeover(
     reachedMs === null
       ? 'a time that is not known'
       : `${formatTimestamp(reachedMs)} (${formatDuration(Math.max(0, Date.now() - reachedMs))} ago)`;
-  // A node of an earlier version does not send these fields.
   const [count, later] = [lacking ?? 0, ahead ?? []];
   const messages = formatCount(count, 'message');
   const exception = count === 0 ? '' : `, except ${messages}`;

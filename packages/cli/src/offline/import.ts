@@ -107,7 +107,7 @@ export async function restoreExport(
   await continueAfterLoss();
   await importIntoDisk(disk, owner, checked, { json, allowOpen: true }, { changes });
   // The next step must also mark the messages that wait for linked brokers as redelivered. The state stores that mark
-  // only if it has a `StreamOffsets.origin`, which shows that the feature level allows the mark.
+  // only if it has a `StreamOffsets.origin`.
   const log = await open();
   try {
     await log.beginOrigin(ports.random);

@@ -22,12 +22,9 @@ import type { Clock, Disk, LogPosition, Network, NodeId, Random } from '@lockste
 import { DestinationPolicies, entryBytesMax, explainMissingHost, ImportService } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
-import { ReplicatedLog } from '@lockstep/raft-log';
-import type { StateMachine } from '@lockstep/raft-log';
+import { HeldLevelError, ReplicatedLog, supportedLevels } from '@lockstep/raft-log';
+import type { ReplicatedLogOptions, StateMachine } from '@lockstep/raft-log';
 import type { DataOwner } from '@lockstep/server';
-
-/** No broker serves below this feature level. */
-const floorLevel = 10;
 
 const discardBatchMax = 10_000;
 /** Maximum size of commands that are proposed but not yet applied. */
@@ -90,7 +87,7 @@ export class SingleMemberLog {
 
   /**
    * Resolves when the log accepts proposals. `isRepairing`: see `ReplicatedLogOptions`. A command cannot know whether
-   * the node holds the feature level, so it raises only a level below `floorLevel`.
+   * the node holds the feature level, so it raises the level of older data only to the lowest one that it supports.
    */
   static async open(
     disk: Disk,
@@ -98,19 +95,19 @@ export class SingleMemberLog {
     ports: OfflinePorts = systemPorts(),
     isRepairing = false,
   ): Promise<SingleMemberLog> {
-    const held = await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: true });
-    if (held.#log!.level >= floorLevel) return held;
-    await held.close();
-    const raised = await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: false });
-    await raised.#waitForFloor();
-    return raised;
+    try {
+      return await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: true });
+    } catch (error) {
+      if (!(error instanceof HeldLevelError)) throw error;
+      return SingleMemberLog.#open(disk, owner, ports, { isRepairing, levelMax: supportedLevels.min });
+    }
   }
 
   static async #open(
     disk: Disk,
     { broker, node }: DataOwner,
     ports: OfflinePorts,
-    mode: { readonly isRepairing: boolean; readonly holdsLevel: boolean },
+    mode: Pick<ReplicatedLogOptions, 'isRepairing' | 'holdsLevel' | 'levelMax'>,
   ): Promise<SingleMemberLog> {
     const singleLog = new SingleMemberLog(ports.clock, broker);
     const id = node as NodeId;
@@ -234,12 +231,6 @@ export class SingleMemberLog {
     await this.#propose(offsetJumpCommand(fromRepair, 0));
     await this.#propose(streamLossCommand());
     await this.flush();
-  }
-
-  /** Polls, because the log raises its feature level without an event. */
-  async #waitForFloor(): Promise<void> {
-    while (this.#log!.level < floorLevel && this.#failure === null)
-      await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));
   }
 
   /** Makes the document the latest revision of the broker's settings, and returns that revision. */

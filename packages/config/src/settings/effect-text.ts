@@ -89,7 +89,9 @@ export function formatKey(change: Omit<PolicyChange['keys'][number], 'text'>, ol
 }
 
 /** The lines below the summary. */
-export function effectLines(effect: SettingsEffect): readonly string[] {
+export function effectLines(
+  effect: Pick<SettingsEffect, 'policies' | 'losses' | 'access' | 'examined' | 'sideEffects'>,
+): readonly string[] {
   const { policies, losses, access, examined, sideEffects } = effect;
   const more = (list: { readonly items: readonly unknown[]; readonly count: number }, what: string) =>
     list.count === list.items.length ? [] : [`  and ${list.count - list.items.length} more ${what}`];

@@ -1,10 +1,8 @@
 import { featureLevels, policyKeyNames, policyKeys } from '@lockstep/core';
+import { supportedLevels } from '@lockstep/raft-log';
 
 import type { SettingsDocument } from '../settings-document.ts';
 import { entriesOf } from './differences.ts';
-
-/** No broker serves below this feature level. */
-const floorLevel = 10;
 
 type NewerValue = readonly [keyof typeof featureLevels, key: string, isUsed: (document: SettingsDocument) => boolean];
 
@@ -21,7 +19,7 @@ const newerValues: readonly NewerValue[] = [
 /** Returns a line for each value of a valid document that needs a higher feature level than the one in use. */
 export function findValuesAboveLevel(document: SettingsDocument, level: number): string[] {
   // A node that sees a level at which no broker serves has not caught up with the log, and cannot judge the values.
-  if (level < floorLevel) return [];
+  if (level < supportedLevels.min) return [];
   return newerValues
     .filter(([feature, , isUsed]) => level < featureLevels[feature] && isUsed(document))
     .map(([feature, key]) => {

@@ -12,7 +12,9 @@ async function preview(before: object[], after: object[], queues: Record<string,
   const changes = new PolicyChanges(parse(before), parse(after));
   const list = Object.entries(queues).map(([name, topic]) => ({ name, topic }));
   const items = await runInTurns(new NodeClock(), changes.find(list));
-  return [`${changes.queues.size}`, ...effectLines({ policies: { items, count: items.length } })];
+  const none = { items: [], count: 0 };
+  const effect = { policies: { items, count: items.length }, losses: none, access: none, sideEffects: none };
+  return [`${changes.queues.size}`, ...effectLines(effect)];
 }
 
 t.test('a narrower entry names the keys that it does not inherit, also without a queue', async (t) => {

@@ -193,7 +193,7 @@ export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
  * `bind` and `drop` return false if the log does not accept their entry now. Nothing has changed then.
  */
 export interface ForwardPort {
-  /** Whether `drop` and `purge` work. False while members may run a version that knows no forward queues. */
+  /** Whether `drop` and `purge` work. False until the entry `beginForwardQueues` is applied. */
   readonly mayRemove: boolean;
   /** The position of the last applied entry. No queue has a message beyond it. */
   readonly applied: number;
@@ -258,8 +258,6 @@ export interface RemoteBacklog {
  * sends: these numbers are its series, and a message with a number is bound to it.
  */
 export interface LinkStatePort {
-  /** True if the state keeps the series and numbers of other brokers by virtual host, as it does from feature level 6. */
-  readonly separatesHosts: boolean;
   /** Returns the series in which the link sends; null: it has none. */
   bound(link: string): BoundSeries<BoundCopy> | null;
   /**

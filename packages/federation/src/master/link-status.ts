@@ -188,13 +188,10 @@ export function peerStore(
   hostOfLink: (link: string) => string,
 ): Pick<LinkStore<ForwardedMessage>, 'receiverOf' | 'latestIncarnation' | 'isTwin'> {
   const host = hostOfLink(link);
-  const isRival = ({ name }: { name: string }): boolean =>
-    name !== link && (!port.state.separatesHosts || hostOfLink(name) === host);
+  const isRival = ({ name }: { name: string }): boolean => name !== link && hostOfLink(name) === host;
   return {
     receiverOf: ({ broker, incarnation }) =>
-      port.state.separatesHosts && host !== defaultHost
-        ? { broker, incarnation, hostMark: hostMarkOf(host) }
-        : { broker, incarnation },
+      host !== defaultHost ? { broker, incarnation, hostMark: hostMarkOf(host) } : { broker, incarnation },
     latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
       const peer = port.state.bound(link)?.peer;
       let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;

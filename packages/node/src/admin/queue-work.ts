@@ -36,7 +36,7 @@ import type {
   QueueAdminStep,
   UnknownQueue,
 } from './types.ts';
-import { forwardsNeedUpgrade } from '../links/link-views.ts';
+import { noForwardQueues } from '../links/link-views.ts';
 
 export interface QueueWorkPorts {
   readonly clock: Clock;
@@ -235,8 +235,7 @@ export class QueueWork {
       return { done: false, why: 'refused', reason };
     }
     if (isForwardQueue(order.queue ?? '')) {
-      if (!this.#ports.broker.replica.hasForwardQueues)
-        return { done: false, why: 'refused', reason: forwardsNeedUpgrade };
+      if (!this.#ports.broker.replica.hasForwardQueues) return { done: false, why: 'refused', reason: noForwardQueues };
       const reason = `${order.queue} holds messages for a linked broker, which cannot be moved: browse or purge them`;
       if (order.type === 'move') return { done: false, why: 'refused', reason };
     }

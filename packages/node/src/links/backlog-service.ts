@@ -6,7 +6,7 @@ import { isTopic, runInTurns } from '@lockstep/kernel';
 import { countBacklogs } from './backlog-counts.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { LinkedNode } from './link-listener.ts';
-import { forwardsNeedUpgrade } from './link-views.ts';
+import { noForwardQueues } from './link-views.ts';
 import type { DiscardOutcome, HandOverOutcome, RemoteBacklogView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 import type { LogPosition } from '@lockstep/kernel';
@@ -17,7 +17,7 @@ const noLeader: DiscardOutcome = {
   reason: 'no master that can delete these messages has answered: check the master with `lockstep status`',
 };
 
-const oldLevel: DiscardOutcome = { done: false, why: 'refused', reason: forwardsNeedUpgrade };
+const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForwardQueues };
 
 /** Shows and deletes what is kept for other brokers, on whichever node operators ask. The master answers. */
 export class BacklogService {
@@ -121,7 +121,7 @@ export class BacklogService {
       const reason = `no topic message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
       return { done: false, why: 'not-found', reason };
     }
-    if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
+    if (!this.#node.broker.replica.hasForwardQueues) return notStarted;
     const messages = this.#links.discardOversized(broker);
     if (messages !== null) return { done: true, messages };
     return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
@@ -133,7 +133,7 @@ export class BacklogService {
       const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };
     }
-    if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
+    if (!this.#node.broker.replica.hasForwardQueues) return notStarted;
     if (this.#links.discardBacklog(broker)) return { done: true, messages: found.messages };
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }

@@ -12,13 +12,10 @@ type Rename = (name: string) => string;
 export const otherHost =
   'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
 const withoutKind = 'the destination of a message has no prefix such as /queue/: check the broker that has sent it';
-const levelChange = 'the feature level has changed: the link connects again';
 const foreignName = 'the link was about to announce a destination of another virtual host: report this as a bug';
 
 export interface HostTransportPorts {
   readonly clock: Clock;
-  /** See `LinkStatePort.separatesHosts`. */
-  readonly separatesHosts: () => boolean;
 }
 
 /**
@@ -32,12 +29,6 @@ export class HostTransport implements LinkTransport {
   readonly #ports: HostTransportPorts;
   readonly #events: LinkTransportEvents;
   readonly #inner: LinkTransport;
-  /**
-   * The value of `separatesHosts` at the first message. The value changes when the feature level rises. The connection
-   * then ends, because the value decides under which key the log keeps the other broker's series, and a series can
-   * change its key only when it is begun or ended.
-   */
-  #separatesHosts: boolean | null = null;
   #isClosed = false;
   #isBroken = false;
 
@@ -73,7 +64,7 @@ export class HostTransport implements LinkTransport {
   send(message: Message): void {
     if (this.#isBroken) return;
     if (!('message' in message)) {
-      const plain = renameAll(this.#separatesHosts === true ? withStatedSeries(message) : message, this.#toPlain);
+      const plain = renameAll(withStatedSeries(message), this.#toPlain);
       return this.#isBroken ? undefined : this.#inner.send(plain);
     }
     // The link's filter keeps other hosts out, but a message may have been bound before the link changed its host.
@@ -98,10 +89,7 @@ export class HostTransport implements LinkTransport {
     // A name without a prefix such as /queue/ can't have the mark of a host, and would belong to the default host.
     const names = 'message' in message && this.host !== defaultHost ? splitComposite(message.message.destination) : [];
     if (names.some((name) => hostOf(name) !== this.host)) this.#break(withoutKind);
-    const separatesHosts = this.#ports.separatesHosts();
-    if (this.#separatesHosts === null || this.host === defaultHost) this.#separatesHosts = separatesHosts;
-    if (this.#separatesHosts !== separatesHosts) this.#break(levelChange);
-    if (!this.#isBroken) this.#events.message(this, separatesHosts ? withHostedSeries(message, this.host) : message);
+    if (!this.#isBroken) this.#events.message(this, withHostedSeries(message, this.host));
   }
 
   #break(reason: string): void {

@@ -5,8 +5,6 @@ import type { LinkHello } from '@lockstep/federation';
 import { otherHost } from './host-transport.ts';
 
 export interface IncomingNamesPorts {
-  /** See `LinkStatePort.separatesHosts`. */
-  readonly separatesHosts: () => boolean;
   /** Whether the link has a series, with or without messages. */
   readonly hasSeries: (link: string) => boolean;
   /** The virtual host of the messages that are bound to the link; null: none are. */
@@ -50,9 +48,8 @@ export class IncomingNames {
   }
 
   #choose(hello: LinkHello, host: string): string {
-    const { separatesHosts, hasSeries, hostOfBound } = this.#ports;
+    const { hasSeries, hostOfBound } = this.#ports;
     const plain = incomingLinkName(hello);
-    if (!separatesHosts()) return plain;
     const hosted = idInHost(plain, host);
     if (isHostedId(plain) || this.#owners.has(hosted) || hasSeries(hosted)) return hosted;
     const owner = this.#owners.get(plain);

@@ -44,8 +44,8 @@ export interface RemoteBacklogView extends RemoteBacklog {
   readonly sinceMs: number | null;
 }
 
-export const forwardsNeedUpgrade =
-  'messages for linked brokers can be changed only when all nodes run version 0.6.0 or later: finish the upgrade first';
+/** The master proposes the entry `beginForwardQueues` when its first link opens. */
+export const noForwardQueues = 'this broker has no links, or is still starting them: try again';
 
 /** The topics and patterns of a shared lane that its description names. */
 const namedTopicsMax = 3;

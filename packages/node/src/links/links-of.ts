@@ -62,7 +62,6 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
     pausedLinks: () => broker.replica.state.links.paused,
-    separatesHosts: () => broker.replica.state.links.separatesHosts,
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
       // A message that a repair has lost has no destination.

@@ -16,7 +16,6 @@ class Bench {
   readonly received: Message[] = [];
   readonly losses: string[] = [];
   readonly transport: HostTransport;
-  separatesHosts = true;
   #wire!: LinkTransportEvents;
 
   constructor(host: string) {
@@ -24,7 +23,7 @@ class Bench {
       message: (_from, message) => void this.received.push(message),
       lost: (_from, reason) => void this.losses.push(reason),
     };
-    this.transport = new HostTransport(host, { clock, separatesHosts: () => this.separatesHosts }, events, (wire) => {
+    this.transport = new HostTransport(host, { clock }, events, (wire) => {
       this.#wire = wire;
       return { send: (message) => void this.sent.push(message), flush() {}, close() {} };
     });
@@ -60,18 +59,6 @@ t.test('the topics of a shared lane are plain on the wire too', async (t) => {
   bench.transport.send(own!);
   bench.receive(plain!);
   t.same([bench.sent, bench.received], [[plain], [own]]);
-});
-
-t.test('a link of a virtual host connects again when its series move into the host', async (t) => {
-  const begin = { type: 'begin', series: { broker: 'b', link: 'l', incarnation: 1, opened: 2 } } as const;
-  for (const host of ['shop', '/']) {
-    const bench = new Bench(host);
-    bench.separatesHosts = false;
-    bench.receive(begin);
-    bench.separatesHosts = true;
-    bench.receive(begin);
-    t.same([bench.received, bench.losses.length], host === '/' ? [[begin, begin], 0] : [[begin], 1]);
-  }
 });
 
 t.test('a name of another host ends the link instead of losing its mark', async (t) => {

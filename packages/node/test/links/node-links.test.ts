@@ -124,7 +124,6 @@ class Bench {
   port: ConnectionPort | null = null;
   canOpen = true;
   hostOfBound: string | null = null;
-  separatesHosts = false;
   pausedLinks: ReadonlySet<string> = new Set();
   #isMaster = false;
 
@@ -146,7 +145,6 @@ class Bench {
       isMaster: () => this.#isMaster,
       absentLinks: () => [{ name: 'absent' } as never],
       hasLinked: () => false,
-      separatesHosts: () => this.separatesHosts,
       pausedLinks: () => this.pausedLinks,
       hasSeries: () => false,
       hostOfBound: (name) => (name === 'lyon/hub' ? this.hostOfBound : null),
@@ -278,17 +276,10 @@ t.test('a broker of another virtual host cannot claim a link to which messages a
   bench.links.accept(stranger, 'blog');
   stranger.receive(saidHello);
   bench.turn(true);
-  t.match(Buffer.from(stranger.take()).toString(), /^ERROR\nmessage:messages of another virtual host wait/);
-  t.same(bench.calls, []);
+  t.equal(bench.calls.at(-1), 'lyon/hub@blog: hello', 'it gets a link of its own');
   bench.links.accept(owner, 'shop');
   owner.receive(saidHello);
-  t.equal(bench.calls.length, 3);
-  bench.separatesHosts = true;
-  const later = new FakeConnection();
-  owner.break();
-  bench.links.accept(later, 'blog');
-  later.receive(saidHello);
-  t.equal(bench.calls.at(-1), 'lyon/hub@blog: hello', 'from feature level 6, it gets a link of its own');
+  t.equal(bench.calls.at(-1), 'lyon/hub: hello');
 });
 
 t.test('a reload starts new links, ends removed links and keeps unchanged links', async (t) => {

@@ -35,6 +35,8 @@ export class LinkPortHolder {
     }
     const startPosition = this.#restartPosition || starts.startPosition;
     if (startPosition === null || state.applied < startPosition) return null;
+    // The first master proposes the entry that separates the hosts. A series must not change its key on an open link.
+    if (!state.links.separatesHosts) return null;
     return (this.port ??= new MasterLinkPort(this.#context, startPosition, this.#steadyMs));
   }
 

@@ -15,10 +15,6 @@ export class MasterStatePort implements LinkStatePort {
     this.#state = state;
   }
 
-  get separatesHosts(): boolean {
-    return this.#state.links.separatesHosts;
-  }
-
   /** The series of the messages that this broker sends over the link; null: none is open. */
   bound(link: string): BoundSeries<BoundCopy> | null {
     return this.#state.links.bound.get(link)?.series ?? null;

@@ -166,7 +166,7 @@ export class ReplicatedLinkState {
     return this.queuesSince > 0;
   }
 
-  /** See `LinkStatePort.separatesHosts`. */
+  /** Whether the series and numbers of other brokers are kept by virtual host. Older entries replay without that. */
   get separatesHosts(): boolean {
     return this.#separatesHosts();
   }
