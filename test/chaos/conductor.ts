@@ -81,7 +81,7 @@ async function play(system: System, { workload, faults, sweep }: Act, run: Run):
     end = await drain(system, run);
   }
   for (const what of end.leftovers) history.add({ type: 'leftOver', what });
-  if (end.leftovers.length === 0) await system.counts!.record(clients.queues, history);
+  if (end.leftovers.length === 0) await system.counts?.record(clients.queues, history);
 }
 
 /** Resolves when all messages have arrived and the broker is empty, or when nothing arrives any more. */
@@ -121,7 +121,6 @@ function watchNodes(system: System, history: History): () => Promise<void> {
   const stopping = new AbortController();
   const { signal } = stopping;
   let last: string | null | undefined;
-  if (system.counts !== undefined) history.add({ type: 'countsBegan' });
   const over = (async () => {
     while (!signal.aborted) {
       const node = (await system.master?.()) ?? null;

@@ -21,7 +21,6 @@ const accountOf = (entered: number, left: Left): QueueAccount => ({
 });
 
 const role: QueueRole = { destination: '/queue/q', channel: 'q' };
-const began: Step = { type: 'countsBegan' };
 const countedAt = (accounts: readonly (QueueAccount | null)[], depth = 0, more: Partial<QueueRole> = {}): Step => ({
   type: 'counted',
   role: { ...role, ...more },
@@ -41,7 +40,7 @@ const acknowledged = (id: string): Step => ({ type: 'acknowledged', id, consumer
 const settled = (id: string): Step[] => [acknowledged(id), { type: 'settled', id, consumer: 'c' }];
 
 t.test('all nodes must have the same counts, which must balance, without an alarm', (t) => {
-  const history = [began, ...stored('p-0'), sent('p-1')];
+  const history = [...stored('p-0'), sent('p-1')];
   const [one, two] = [accountOf(1, {}), accountOf(2, {})];
   t.same(miscounted(...history, countedAt([one, one, one], 1)), []);
   t.match(miscounted(...history, countedAt([one, one, two], 1)), [/^q: the nodes differ: a has/]);
@@ -52,7 +51,7 @@ t.test('all nodes must have the same counts, which must balance, without an alar
 });
 
 t.test('a reason that an earlier version does not know counts as 0', (t) => {
-  const history = [began, ...stored('p-0')];
+  const history = [...stored('p-0')];
   const current = accountOf(1, { outdated: 0 });
   const earlier = structuredClone(current);
   Reflect.deleteProperty(earlier.left, 'outdated');
@@ -72,7 +71,7 @@ t.test('entered lies between the confirmed and the attempted SENDs', (t) => {
     sent('v-0', { transaction: 'v' }),
   ];
   const having = (count: number): readonly string[] =>
-    miscounted(began, ...repeated, ...unique, ...transactions, counted(count, {}, count));
+    miscounted(...repeated, ...unique, ...transactions, counted(count, {}, count));
   t.same([3, 4, 5].flatMap(having), []);
   t.same(having(2), ['q: entered is 2, and the clients saw 3 to 5']);
   t.same(having(6), ['q: entered is 6, and the clients saw 3 to 5']);
@@ -81,7 +80,7 @@ t.test('entered lies between the confirmed and the attempted SENDs', (t) => {
 
 t.test('acknowledged lies between the confirmed and the written ACKs', (t) => {
   const messages = ['p-0', 'p-1', 'p-2'].flatMap((id) => stored(id));
-  const history = [began, ...messages, ...settled('p-0'), acknowledged('p-1'), acknowledged('p-1')];
+  const history = [...messages, ...settled('p-0'), acknowledged('p-1'), acknowledged('p-1')];
   const having = (count: number): readonly string[] =>
     miscounted(...history, counted(3, { acknowledged: count }, 3 - count));
   t.same([1, 2].flatMap(having), []);
@@ -92,7 +91,7 @@ t.test('acknowledged lies between the confirmed and the written ACKs', (t) => {
 
 t.test('a reason that no client has caused must be 0', (t) => {
   for (const reason of leaveReasons)
-    t.same(miscounted(began, ...stored('p-0'), counted(1, { [reason]: 1 })), [
+    t.same(miscounted(...stored('p-0'), counted(1, { [reason]: 1 })), [
       `q: ${reason} is 1, and the clients saw 0 to 0`,
     ]);
   t.end();
@@ -101,7 +100,7 @@ t.test('a reason that no client has caused must be 0', (t) => {
 t.test('a message of a consumer with ack:auto counts as autoAcknowledged, unless it has returned', (t) => {
   const end = { how: 'died', acceptedBytesMax: 1000 } as const;
   const ended: Step = { type: 'autoEnded', consumer: 'auto', channel: 'q', what: 'TCP', bodyBytes: 1, end };
-  const history = [began, ...['p-0', 'p-1', 'p-2'].flatMap((id) => stored(id)), delivered('p-0', 'auto'), ended];
+  const history = [...['p-0', 'p-1', 'p-2'].flatMap((id) => stored(id)), delivered('p-0', 'auto'), ended];
   const collected = [...history, delivered('p-2'), ...settled('p-2')];
   t.same(miscounted(...collected, counted(3, { autoAcknowledged: 2, acknowledged: 1 })), []);
   t.same(miscounted(...collected, counted(3, { autoAcknowledged: 1, acknowledged: 2 })), [
@@ -115,7 +114,7 @@ t.test('a message of a consumer with ack:auto counts as autoAcknowledged, unless
 });
 
 t.test('a message with a lifetime counts as expired if nobody has acknowledged it', (t) => {
-  const history = [began, ...stored('p-0', { ttlMs: 1 }), ...stored('p-1', { ttlMs: 1 }), ...settled('p-1')];
+  const history = [...stored('p-0', { ttlMs: 1 }), ...stored('p-1', { ttlMs: 1 }), ...settled('p-1')];
   t.same(miscounted(...history, counted(2, { expired: 1, acknowledged: 1 })), []);
   t.same(miscounted(...history, counted(2, { expired: 2 })), []);
   t.match(miscounted(...history, counted(2, { acknowledged: 2 })), [/acknowledged is 2/, /expired is 0/]);
@@ -123,7 +122,7 @@ t.test('a message with a lifetime counts as expired if nobody has acknowledged i
 });
 
 t.test('a queue that passes its messages on counts them under that reason', (t) => {
-  const history = [began, ...stored('p-0'), delivered('p-0'), ...settled('p-0')];
+  const history = [...stored('p-0'), delivered('p-0'), ...settled('p-0')];
   for (const passesOn of ['forwarded', 'deadLettered'] as const) {
     const having = (left: Left): readonly string[] =>
       miscounted(...history, countedAt([accountOf(1, left)], 0, { passesOn }));
@@ -137,7 +136,7 @@ t.test('a queue that passes its messages on counts them under that reason', (t) 
 });
 
 t.test('a message counts as a dead letter if it is found in a dead letter queue, and only then', (t) => {
-  const history = [began, ...stored('p-0'), delivered('p-0'), acknowledged('p-0')];
+  const history = [...stored('p-0'), delivered('p-0'), acknowledged('p-0')];
   const found: Step = { type: 'delivered', id: 'p-0', channel: deadLetterChannel, consumer: 'finder', isMarked: false };
   t.same(miscounted(...history, found, counted(1, { deadLettered: 1 })), []);
   t.match(miscounted(...history, found, counted(1, { acknowledged: 1 })), [/deadLettered is 0/]);
@@ -145,13 +144,5 @@ t.test('a message counts as a dead letter if it is found in a dead letter queue,
   const deadLetterQueue = countedAt([accountOf(1, { acknowledged: 1 })], 0, { channel: deadLetterChannel });
   t.same(miscounted(...history, found, deadLetterQueue), []);
   t.match(miscounted(...history, deadLetterQueue), [/entered is 1/, /acknowledged is 1/]);
-  t.end();
-});
-
-t.test('after an upgrade, the counts may lack the messages that were sent before they began', (t) => {
-  const history = [...stored('p-0'), ...settled('p-0'), began, ...stored('p-1'), ...settled('p-1')];
-  const having = (count: number): readonly string[] => miscounted(...history, counted(count, { acknowledged: count }));
-  t.same([1, 2].flatMap(having), []);
-  t.match(having(0), [/entered is 0/, /acknowledged is 0/]);
   t.end();
 });

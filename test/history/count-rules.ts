@@ -13,7 +13,7 @@ type Ranges = Readonly<Partial<Record<'entered' | LeaveReason, Range>>>;
 
 /** What the clients' histories prove about one message. */
 interface Evidence {
-  /** The message has certainly entered its queue, and did so after the counting had begun. */
+  /** The message has certainly entered its queue. */
   readonly isCounted: boolean;
   /** The most copies that the SENDs of this message can have stored. */
   readonly copies: number;
@@ -31,7 +31,6 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, numbe
 
 /** Returns a function that gives the evidence about a message. */
 function examine({ events, outcomes, autoEnds, deadLetters }: Records): (message: Message) => Evidence {
-  const sinceMs = events.find(({ type }) => type === 'countsBegan')?.atMs ?? Infinity;
   const isAborted = (transaction?: string): boolean =>
     transaction !== undefined && outcomes.get(transaction) === 'aborted';
   const acks = new Map<string, number>();
@@ -39,14 +38,14 @@ function examine({ events, outcomes, autoEnds, deadLetters }: Records): (message
     if (event.type === 'acknowledged' && !isAborted(event.transaction))
       acks.set(event.id, (acks.get(event.id) ?? 0) + 1);
   return (message) => {
-    const { id, channel, transaction, sentMs, confirmedMs, ttlMs, deliveries, settledBy } = message;
+    const { id, channel, transaction, confirmedMs, ttlMs, deliveries, settledBy } = message;
     const isConfirmed = transaction === undefined ? confirmedMs !== null : outcomes.get(transaction) === 'committed';
     const otherReason = ttlMs === undefined ? (autoEnds.has(channel) ? 'autoAcknowledged' : null) : 'expired';
     // The receipt of an ACK does not prove that this ACK has removed the message. The message may have expired just
     // before, or the node of an earlier consumer may have settled it late.
     const mayHaveLeft = ttlMs !== undefined || (otherReason !== null && deliveries.some(({ isMarked }) => isMarked));
     return {
-      isCounted: sentMs > sinceMs && (isConfirmed || deliveries.length > 0),
+      isCounted: isConfirmed || deliveries.length > 0,
       copies: isAborted(transaction) ? 0 : copiesMax(message),
       acks: acks.get(id) ?? 0,
       otherReason,

@@ -62,8 +62,6 @@ export type HistoryEvent = { readonly atMs: number } & (
   | { readonly type: 'misread'; readonly line: string }
   /** No application of the run gives a message up, and the broker promises not to do so for another reason. */
   | { readonly type: 'noDeadLetters' }
-  /** The queues count every message that is sent from now on. */
-  | { readonly type: 'countsBegan' }
   /** The counts of a queue on each node, after the last message. */
   | { readonly type: 'counted'; readonly role: QueueRole; readonly nodes: readonly QueueCounts[] }
   /** A node has logged the alarm that a queue's counts do not balance. */

@@ -17,7 +17,9 @@ import { check } from './stored-data.ts';
 t.setTimeout(0);
 
 function readFacts(killed: KilledCluster): KilledFacts {
-  return JSON.parse(execFileSync('tar', ['-xzOf', archiveOf(killed), 'facts.json'], { encoding: 'utf8' })) as KilledFacts;
+  return JSON.parse(
+    execFileSync('tar', ['-xzOf', archiveOf(killed), 'facts.json'], { encoding: 'utf8' }),
+  ) as KilledFacts;
 }
 
 /** Returns the numbers in the queue of the load, and settles none. */

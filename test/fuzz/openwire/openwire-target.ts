@@ -1,5 +1,4 @@
 import { BlockedProducers } from '@lockstep/core';
-import type { Feature } from '@lockstep/core';
 import { InputBudget, silentLogger } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 import { decodeStructure, OpenWireConnection } from '@lockstep/openwire-server';
@@ -23,14 +22,6 @@ const limits = {
   transactions: 1,
 };
 const budgetBytes = 30_000;
-const features: readonly Feature[] = [
-  'independentRequests',
-  'workers',
-  'postponements',
-  'pulls',
-  'rollbacks',
-  'typedSelectors',
-];
 const session = 'f-1' as SessionId;
 const turnsMax = 100;
 
@@ -45,7 +36,7 @@ class OpenWireRun {
 
   constructor(seed: FuzzCase['seed']) {
     this.#random = new SimRandom(seed);
-    this.#broker = new FuzzBroker(this.#random, features);
+    this.#broker = new FuzzBroker(this.#random);
     this.#broker.refusals = this.#random.chance(0.2) ? 0.1 : 0;
     const clock = this.#clock;
     const shared = { limits, budget: this.#budget, clock, log: silentLogger };

@@ -6,7 +6,6 @@ import type {
   BrokerPort,
   DestinationSendStatus,
   Effect,
-  Feature,
   Message,
   MessageFilter,
   Request,
@@ -92,10 +91,8 @@ export class FuzzBroker implements BrokerPort {
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
   readonly findTemporary = (): undefined => undefined;
-  readonly hasFeature: BrokerPort['hasFeature'];
 
-  constructor(random: SimRandom, features: readonly Feature[] = []) {
-    this.hasFeature = (feature) => features.includes(feature);
+  constructor(random: SimRandom) {
     this.#random = random;
   }
 

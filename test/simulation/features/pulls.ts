@@ -14,15 +14,12 @@ import { groupOf, MessageLedger, TransactedConsumer } from './transacted-consume
  */
 export class Pulls implements Feature {
   readonly histories: readonly History[];
-  readonly #context: FeatureContext;
   readonly #pulled = new MessageLedger(new History({ isUnique: true, isUnordered: true }));
   readonly #kept = new MessageLedger(new History({ isUnique: true, isUnordered: true }));
   readonly #producers: ProducerScript[] = [];
   readonly #consumers: (Puller | TransactedConsumer)[] = [];
-  #isClosed = false;
 
   constructor(context: FeatureContext) {
-    this.#context = context;
     this.histories = [this.#pulled.history, this.#kept.history];
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),
@@ -46,7 +43,6 @@ export class Pulls implements Feature {
   }
 
   close(): void {
-    this.#isClosed = true;
     for (const consumer of this.#consumers) consumer.isDraining = true;
     for (const producer of this.#producers) producer.close();
   }

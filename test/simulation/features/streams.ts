@@ -83,7 +83,6 @@ export class Streams implements Feature {
   readonly #readers: Reader[] = [];
   /** These readers read everything after the last message was sent. */
   #lateReaders: readonly Reader[] = [];
-  #isClosed = false;
 
   constructor(context: FeatureContext) {
     this.#context = context;
@@ -91,7 +90,6 @@ export class Streams implements Feature {
   }
 
   close(): void {
-    this.#isClosed = true;
     for (const producer of this.#producers) producer.close();
     for (const reader of this.#readers) reader.restlessness = 0;
   }

@@ -172,6 +172,7 @@ export class SingleMemberLog {
     let start = 0;
     const target: ImportTarget = {
       state: replica.state,
+      level: () => this.#log!.level,
       now: () => clock.wallMs(),
       lastStart: () => start,
       propose,
@@ -204,7 +205,6 @@ export class SingleMemberLog {
         indexBytesMax: Infinity,
         heapBytesMax: Infinity,
       },
-      level: target.level,
       clusterId: () => null,
       openLinks: () => void propose([writer.linkIdentity(this.#broker, clock.wallMs())]),
       takeAnnouncedHosts: () => [],

@@ -9,9 +9,9 @@ type NewerValue = readonly [keyof typeof featureLevels, key: string, isUsed: (do
 /** The keys in the broker's settings that a node of an earlier version would refuse. */
 const newerValues: readonly NewerValue[] = [
   ...policyKeyNames.flatMap((name): NewerValue[] => {
-    const { feature } = policyKeys[name];
-    if (feature === null) return [];
-    return [[feature, name, (document) => entriesOf(document, 'destinations').some((entry) => name in entry)]];
+    const key = policyKeys[name];
+    if (!('feature' in key)) return [];
+    return [[key.feature, name, (document) => entriesOf(document, 'destinations').some((entry) => name in entry)]];
   }),
   ['populatedUserIds', 'populateJMSXUserID', ({ populateJMSXUserID }) => populateJMSXUserID !== undefined],
 ];

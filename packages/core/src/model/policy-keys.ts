@@ -23,11 +23,9 @@ export type PolicyValue = boolean | number | string | undefined;
 /** The type of a key decides which values it accepts, and how they are shown. */
 type KeyType =
   | { readonly type: 'flag' }
-  /** `choiceFeatures`: the choices that are newer than the key, each with the feature that it needs. */
   | {
       readonly type: 'choice';
       readonly choices: readonly string[];
-      readonly choiceFeatures?: Readonly<Record<string, Feature>>;
     }
   /** A whole number. `unit`: the noun that follows it in the preview of a change; null: none. */
   | { readonly type: 'count'; readonly unit: 'message' | 'delivery' | null; readonly zero: MeaningOfZero }
@@ -46,8 +44,8 @@ export type PolicyKey = KeyType & {
   /** Undefined: the key has no value unless an entry sets it. */
   readonly default: PolicyValue;
   readonly scope: PolicyScope;
-  /** The feature that the broker's settings need for this key; null: all versions with settings know the key. */
-  readonly feature: Feature | null;
+  /** The feature that the broker's settings need for this key; left out: all members know the key. */
+  readonly feature?: Feature;
   /** The text for the reference and the JSON Schema. */
   readonly description: string;
 };
@@ -57,7 +55,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'entry',
-    feature: 'foreignPolicies',
     description:
       'Whether `match` can match within a level: `*` then stands for any characters, also dots, and `?` for one, as in `/queue/*-user*`.',
   },
@@ -67,7 +64,6 @@ const table = {
     zero: 'no limit',
     default: 6,
     scope: 'queues-and-topics',
-    feature: null,
     description:
       'Number of failed deliveries after which a message becomes a dead letter. A SUBSCRIBE can set another limit with `max-deliveries`.',
   },
@@ -75,7 +71,6 @@ const table = {
     type: 'flag',
     default: true,
     scope: 'queues-and-topics',
-    feature: 'accounts',
     description:
       'Whether a lost connection counts as a failed delivery of its oldest unacknowledged message, which may have crashed the consumer. This never destroys a message: one that cannot become a dead letter stays in its queue.',
   },
@@ -84,7 +79,6 @@ const table = {
     zero: 'no limit',
     default: 0,
     scope: 'queues-and-topics',
-    feature: 'stallAlarms',
     description:
       'The oldest unacknowledged message of a consumer goes to another one after this time. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
   },
@@ -92,7 +86,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'queues-and-topics',
-    feature: 'strictGroups',
     description:
       'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/groups.md#strict-order-in-groups.',
   },
@@ -102,7 +95,6 @@ const table = {
     zero: 'no limit',
     default: 0,
     scope: 'queues-and-topics',
-    feature: 'deliveryLimits',
     description:
       'Maximum number of deliveries in each `rateLimitPeriod`, to all consumers of a queue together: see docs/clients/queues.md#limit-the-deliveries-of-a-queue.',
   },
@@ -110,7 +102,6 @@ const table = {
     type: 'period',
     default: 1000,
     scope: 'queues-and-topics',
-    feature: 'deliveryLimits',
     description: 'The period of `rateLimit`.',
   },
   maxUnacknowledged: {
@@ -119,7 +110,6 @@ const table = {
     zero: 'no limit',
     default: 0,
     scope: 'queues-and-topics',
-    feature: 'deliveryLimits',
     description: 'Maximum number of messages that all consumers of a queue together hold without an acknowledgement.',
   },
   alarmAfter: {
@@ -127,7 +117,6 @@ const table = {
     zero: 'never',
     default: undefined,
     scope: 'queues-and-topics',
-    feature: 'stallAlarms',
     description:
       'How long a message can wait, or stay unacknowledged, before an alarm names the reason. Without it, only faults raise alarms: see docs/operate/monitoring.md#messages-that-do-not-move.',
   },
@@ -136,7 +125,6 @@ const table = {
     choices: ['shared', 'individual', 'none'],
     default: 'shared',
     scope: 'queues-and-topics',
-    feature: null,
     description:
       '`shared`: all dead letters go to `deadLetterQueue`. `individual`: those of the queue NAME go to `/queue/DLQ.NAME`. `none`: they are dropped. A dead letter is never moved again automatically.',
   },
@@ -144,7 +132,6 @@ const table = {
     type: 'queue',
     default: sharedDeadLetterQueue as string,
     scope: 'queues-and-topics',
-    feature: null,
     description: 'The dead letter queue for `deadLetter: shared`.',
   },
   deadLetterNonPersistent: {
@@ -168,14 +155,12 @@ const table = {
     zero: 'no delay',
     default: 0,
     scope: 'queues-and-topics',
-    feature: null,
     description: 'Delay before a returned message is delivered again. A NACK or SUBSCRIBE can set another delay.',
   },
   redeliveryBackoff: {
     type: 'factor',
     default: 1,
     scope: 'queues-and-topics',
-    feature: null,
     description: 'Factor by which `redeliveryDelay` grows with each redelivery.',
   },
   redeliveryDelayMax: {
@@ -183,7 +168,6 @@ const table = {
     zero: 'no limit',
     default: 3_600_000,
     scope: 'queues-and-topics',
-    feature: null,
     description: 'Maximum delay before a redelivery, unless its NACK has a `delay`.',
   },
   timeToLive: {
@@ -191,7 +175,6 @@ const table = {
     zero: 'no limit',
     default: 0,
     scope: 'queues-and-topics',
-    feature: null,
     description: 'Maximum time to live of messages. A SEND can set a shorter one with `ttl` or `expires`.',
   },
   expired: {
@@ -199,7 +182,6 @@ const table = {
     choices: ['asked', 'dead-letter', 'discard'],
     default: 'asked',
     scope: 'queues-and-topics',
-    feature: null,
     description:
       'Whether expired messages become dead letters or are dropped. With `asked`, only those sent with `persistent:true` become dead letters.',
   },
@@ -209,7 +191,6 @@ const table = {
     zero: 'no limit',
     default: 0,
     scope: 'all',
-    feature: null,
     description: 'Maximum number of messages in a queue.',
   },
   maxBytes: {
@@ -217,24 +198,20 @@ const table = {
     zero: 'no limit',
     default: 0,
     scope: 'all',
-    feature: null,
     description: 'Maximum size of the messages in a queue, headers and bodies.',
   },
   countUnacknowledged: {
     type: 'flag',
     default: true,
     scope: 'queues-and-topics',
-    feature: 'foreignPolicies',
     description:
       'Whether `maxMessages` and `maxBytes` include the messages that consumers hold. With `false`, only waiting messages count, as in RabbitMQ, and `whenFull` cannot be `wait`.',
   },
   whenFull: {
     type: 'choice',
     choices: ['wait', 'reject', 'reject-publish', 'drop-oldest', 'dead-letter'],
-    choiceFeatures: { 'reject-publish': 'foreignPolicies' },
     default: 'wait',
     scope: 'all',
-    feature: null,
     description: 'What happens when a SEND exceeds `maxMessages` or `maxBytes`. See docs/clients/flow-control.md.',
   },
   deleteIdle: {
@@ -242,7 +219,6 @@ const table = {
     zero: 'never',
     default: 0,
     scope: 'queues-and-topics',
-    feature: null,
     description:
       'How long a durable subscription or a queue of a virtual topic can be unused before it is deleted with its messages. After an outage of a minute or more, the time starts again.',
   },
@@ -250,7 +226,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'queues',
-    feature: 'foreignPolicies',
     description:
       'Whether `deleteIdle` also deletes plain queues, including dead letter queues, that have had no consumer for that time. Their time starts again with each new master. Paused queues and queues with `topics` stay.',
   },
@@ -258,7 +233,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'queues',
-    feature: 'foreignPolicies',
     description:
       'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message. Its consumers then need no permission for the topic.',
   },
@@ -266,7 +240,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'queues',
-    feature: 'foreignPolicies',
     description:
       'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: the client then needs the permissions for this queue, and consumes the queue if the queue has `topics`. If the queue has no `topics`, the client gets a separate subscription, which takes the messages of the queue.',
   },
@@ -274,7 +247,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'queues',
-    feature: 'streams',
     description: 'The queue is a stream, whose readers remove nothing: see docs/clients/streams.md.',
   },
   retain: {
@@ -283,7 +255,6 @@ const table = {
     zero: 'no such limit',
     default: 0,
     scope: 'topics-and-streams',
-    feature: null,
     description:
       'How many of the last messages a topic or a stream keeps. A topic with `retain`, `retainFor` or `retainBytes` retains messages for subscribers with `x-stream-offset` or `activemq.retroactive:true`.',
   },
@@ -292,7 +263,6 @@ const table = {
     zero: 'no such limit',
     default: 0,
     scope: 'topics-and-streams',
-    feature: 'streams',
     description: 'How long a topic or a stream keeps a message.',
   },
   retainBytes: {
@@ -300,7 +270,6 @@ const table = {
     zero: 'no such limit',
     default: 0,
     scope: 'topics-and-streams',
-    feature: 'streams',
     description: 'How many bytes of headers and bodies each topic or stream keeps.',
   },
   slowSubscriber: {
@@ -308,7 +277,6 @@ const table = {
     choices: ['disconnect', 'drop-oldest', 'drop-newest'],
     default: undefined,
     scope: 'topics',
-    feature: null,
     description:
       'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`. Without this key, further messages wait on the disk, up to `limits.topicSpoolBytes`.',
   },
@@ -316,7 +284,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'topics',
-    feature: null,
     description:
       'For topics: whether several subscribers can share the messages of a durable subscription. With `false`, a second one gets an ERROR.',
   },

@@ -67,6 +67,9 @@ t.test('a new majority waits for an old member that holds the level', async (t) 
 
 t.test('version 0.10.0 is refused only below level 10, and not by a node that founds a cluster with it', async (t) => {
   const isRefused = (theirs: number, ours: number, state: 'founded' | 'blank' = 'founded'): boolean =>
-    isOlderProgram({ levels: { min: 1, max: 10 }, level: theirs, state }, { levels: supportedLevels, level: ours, state });
+    isOlderProgram(
+      { levels: { min: 1, max: 10 }, level: theirs, state },
+      { levels: supportedLevels, level: ours, state },
+    );
   t.same([isRefused(9, 9), isRefused(10, 9), isRefused(9, 10), isRefused(1, 1, 'blank')], [true, false, false, false]);
 });
