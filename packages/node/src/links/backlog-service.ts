@@ -6,7 +6,7 @@ import { isTopic, runInTurns } from '@lockstep/kernel';
 import { countBacklogs } from './backlog-counts.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { LinkedNode } from './link-listener.ts';
-import { forwardsNeedUpgrade } from './link-views.ts';
+import { noForwardQueues } from './link-views.ts';
 import type { DiscardOutcome, HandOverOutcome, RemoteBacklogView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 import type { LogPosition } from '@lockstep/kernel';
@@ -14,11 +14,10 @@ import type { LogPosition } from '@lockstep/kernel';
 const noLeader: DiscardOutcome = {
   done: false,
   why: 'no-leader',
-  reason:
-    'no master that can delete these messages has answered: check the master and its version with `lockstep status`',
+  reason: 'no master that can delete these messages has answered: check the master with `lockstep status`',
 };
 
-const oldLevel: DiscardOutcome = { done: false, why: 'refused', reason: forwardsNeedUpgrade };
+const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForwardQueues };
 
 /** Shows and deletes what is kept for other brokers, on whichever node operators ask. The master answers. */
 export class BacklogService {
@@ -73,8 +72,7 @@ export class BacklogService {
 
   /** Gives a broker that has lost its data the kept messages that it durably wants now. */
   async handOver(broker: string): Promise<HandOverOutcome> {
-    const reason =
-      'no master that can hand messages over has answered: check the master and its version with `lockstep status`';
+    const reason = 'no master that can hand messages over has answered: check the master with `lockstep status`';
     const { reply } = await this.#node.requests.handOverBacklog.ask(broker);
     return reply ?? { done: false, why: 'no-leader', reason };
   }
@@ -123,7 +121,7 @@ export class BacklogService {
       const reason = `no topic message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
       return { done: false, why: 'not-found', reason };
     }
-    if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
+    if (!this.#node.broker.replica.hasForwardQueues) return notStarted;
     const messages = this.#links.discardOversized(broker);
     if (messages !== null) return { done: true, messages };
     return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
@@ -135,7 +133,7 @@ export class BacklogService {
       const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };
     }
-    if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
+    if (!this.#node.broker.replica.hasForwardQueues) return notStarted;
     if (this.#links.discardBacklog(broker)) return { done: true, messages: found.messages };
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
