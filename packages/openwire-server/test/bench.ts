@@ -12,6 +12,7 @@ import { wireMagic } from '../src/connection/handshake.ts';
 import { OpenWireConnection } from '../src/index.ts';
 import { clientConnectionId, wireBytesOf } from './commands.ts';
 import type { AnyDraft, AnyStructure, Draft, Structure } from '../src/codec/layouts.ts';
+import type { BranchStatus } from '@lockstep/core';
 
 interface BenchOptions {
   readonly limits?: Partial<StompLimits>;
@@ -43,6 +44,8 @@ export function clientLogin(fields: Partial<Draft<'ConnectionInfo'>> = {}): Draf
 export class TranslationBench {
   readonly connection: OpenWireConnection;
   readonly budget: InputBudget;
+  /** By xid, as the session would read them from the state. */
+  readonly branchStatuses: Map<string, BranchStatus> = new Map();
   readonly warnings: string[] = [];
   /** What the client has been sent. */
   output: Buffer = Buffer.alloc(0);
@@ -60,11 +63,19 @@ export class TranslationBench {
     this.budget = new InputBudget(options.budgetBytes ?? 2 ** 28);
     this.#parser.version = '1.1';
     this.connection = new OpenWireConnection(this.#createTransport(), {
-      ...{ broker: 'shop', version: '1.0.0', clock, heartBeatTimers: clock, budget: this.budget },
+      ...{
+        broker: 'shop',
+        resourceId: 'shop:a:1',
+        version: '1.0.0',
+        clock,
+        heartBeatTimers: clock,
+        budget: this.budget,
+      },
       limits: { ...defaultStompLimits, ...options.limits },
       log: { ...silentLogger, warn: (message) => this.warnings.push(message) },
       serving: () => ({
         ...{ isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
+        branches: { statusOf: (xid) => this.branchStatuses.get(xid) ?? 'unknown', listUnfinished: () => [] },
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
       hasPlainReplyAddresses: () => true,

@@ -67,10 +67,7 @@ t.test('what is not built is refused with its name', async (t) => {
   const network = new TranslationBench();
   network.client(clientGreeting(), { kind: 'BrokerInfo', isNetworkConnection: true });
   t.match(textOf(network), /network connectors/);
-  const bench = await TranslationBench.loggedIn();
-  bench.client({ kind: 'TransactionInfo', ...waits, transactionId: { kind: 'XaTransactionId' } });
-  t.match(textOf(bench), /XA transactions/);
-  t.same([await old.frames(), await network.frames(), await bench.frames()], [[], [], []]);
+  t.same([await old.frames(), await network.frames()], [[], []]);
 });
 
 t.test('a client of another protocol is named in the log', async (t) => {

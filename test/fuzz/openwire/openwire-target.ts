@@ -42,6 +42,7 @@ class OpenWireRun {
     const shared = { limits, budget: this.#budget, clock, log: silentLogger };
     const translated = new OpenWireConnection(this.#connection, {
       ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
+      resourceId: 'paris:a:1',
       serving: () => served,
       hasPlainReplyAddresses: () => true,
       adviceFor: () => '',

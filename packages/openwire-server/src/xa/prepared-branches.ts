@@ -44,13 +44,9 @@ export class PreparedBranches {
     this.#checkOldest();
   }
 
-  has(xid: string): boolean {
-    return this.#transactions.has(xid);
-  }
-
   /** `xid`: the branch that has acknowledged the delivery last. */
   isStale(delivery: HeldDelivery, xid: string): boolean {
-    return this.#stale.has(delivery) || (this.has(xid) && this.#statusOf(xid) === 'rolledBack');
+    return this.#stale.has(delivery) || (this.#transactions.has(xid) && this.#statusOf(xid) === 'rolledBack');
   }
 
   /** Carries out a step through the log. `onAnswer` gets the status that results, or why nothing has happened. */

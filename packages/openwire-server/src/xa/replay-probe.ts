@@ -34,7 +34,10 @@ export class ReplayProbe {
     this.cancel();
     this.#timer = clock.setTimer(probeMs, () => {
       this.#answer();
-      this.#timer = clock.setTimer(probeMs, () => this.#runAsWork(this.#onReplayed));
+      this.#timer = clock.setTimer(probeMs, () => {
+        this.#onReplayed();
+        this.#context.onWork();
+      });
       this.#context.onWork();
     });
   }
@@ -54,10 +57,5 @@ export class ReplayProbe {
   #answer(): void {
     for (const command of this.#withheld) this.#context.client.answer(command);
     this.#withheld = [];
-  }
-
-  #runAsWork(work: () => void): void {
-    work();
-    this.#context.onWork();
   }
 }

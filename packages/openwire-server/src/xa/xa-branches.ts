@@ -1,3 +1,4 @@
+import { isUndecided } from '@lockstep/core';
 import { RecentMap } from '@lockstep/kernel';
 
 import { transactionOperations as operations } from '../codec/layouts.ts';
@@ -37,8 +38,8 @@ interface OpenBranch {
   probe: ReplayProbe | null;
 }
 
-/** More than the sessions that share the consumer of a message-driven bean. */
-const earlierDeliveriesMax = 1024;
+/** More than the sessions that work on a connection at one time. */
+const recentMax = 1024;
 
 const replayed = new JmsRefusal('rolled-back', 'The XA branch was open during a fail-over. Repeat it.');
 
@@ -59,7 +60,9 @@ export class XaBranches {
   /** The branch that has acknowledged each delivery last. */
   readonly #xids = new WeakMap<HeldDelivery, string>();
   /** The numbers of the deliveries of earlier connections that branches have acknowledged. */
-  readonly #earlierDeliveries = new RecentMap<number, true>(earlierDeliveriesMax);
+  readonly #earlierDeliveries = new RecentMap<number, true>(recentMax);
+  /** The branches whose PREPARE has failed. Some managers still roll them back. */
+  readonly #failed = new RecentMap<string, true>(recentMax);
 
   constructor(
     context: JmsContext,
@@ -207,10 +210,11 @@ export class XaBranches {
     const { transaction } = branch;
     const onFailed = (cause: JmsRefusal): void => {
       this.#releaseConsumers(branch);
-      if (transaction.mayBeReplayed && (cause !== takenBack || transaction.acknowledged.size === 0))
-        this.#repeatVote(command, xid, cause);
-      else if (wasPrepared(this.#context.branches().statusOf(xid))) this.#context.refuse(command, xidInUse);
-      else this.#reportRollback(command, cause);
+      if (transaction.mayBeReplayed && transaction.acknowledged.size === 0)
+        return this.#repeatVote(command, xid, cause);
+      if (isUndecided(this.#context.branches().statusOf(xid))) return this.#context.refuse(command, xidInUse);
+      this.#failed.set(xid, true);
+      this.#reportRollback(command, cause);
     };
     const obstacle = this.#findObstacle(branch);
     if (obstacle !== null) {
@@ -237,6 +241,7 @@ export class XaBranches {
     this.#prepared.request('abandon', xid, (status) => {
       if (status instanceof JmsRefusal) return this.#context.client.answer(command, asXaFailure(status));
       if (wasPrepared(status)) return this.#vote(command, xaVotes.ok);
+      if (cause !== null) this.#failed.set(xid, true);
       this.#context.client.answer(command, cause === null ? unknownBranch : asXaRollback(cause));
     });
   }
@@ -273,8 +278,8 @@ export class XaBranches {
 
   #rollBack(command: CommandHead, xid: string): void {
     const branch = this.#dropOpen(xid);
-    const isOnlyHere = branch !== undefined && !this.#prepared.has(xid);
-    if (isOnlyHere) this.#context.client.answer(command);
+    const isUnprepared = branch !== undefined || this.#failed.has(xid);
+    if (isUnprepared && !isUndecided(this.#context.branches().statusOf(xid))) this.#context.client.answer(command);
     else this.#decide(command, xid, 'rollBack');
   }
 

@@ -96,7 +96,7 @@ export class BranchSender {
     }
     if (through === 0) return false;
     // Topic messages keep their order with those that go to the nodes outside the log.
-    const propose = (): unknown => (topics.length > 0 ? distribution.storeAll(commands) : proposer.propose(commands));
+    const propose = (): unknown => (topics.length > 0 ? distribution.store(commands) : proposer.propose(commands));
     if (commands.length > 0 && propose() === null) return false;
     this.#through.set(branch, through);
     return true;

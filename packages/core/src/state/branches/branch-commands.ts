@@ -90,7 +90,12 @@ export class BranchCommands {
     return positions.some((position) => this.#lost.has(position));
   }
 
-  #prepare(sequence: ProposalSequenceState, position: number, order: LoggedBranchOrder, input: ByteReader): boolean {
+  #prepare(
+    sequence: ProposalSequenceState,
+    position: LogPosition,
+    order: LoggedBranchOrder,
+    input: ByteReader,
+  ): boolean {
     const parts = this.#messages.takeParts(sequence, position, input, this.#mayPrepare(order));
     if (parts === null) return false;
     const { host, login, xid, sender, timeMs: preparedMs } = order;

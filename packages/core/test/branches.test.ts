@@ -1,0 +1,202 @@
+import t from 'tap';
+
+import { Broker, branchesPerOwnerMax } from '../src/index.ts';
+import type { BranchAction, BranchStatus, Effect, OperatorAction } from '../src/index.ts';
+import { checkAccounts } from '../src/state/queues/present-messages.ts';
+import {
+  Bench,
+  deliveries,
+  end,
+  everywhere,
+  newMessage,
+  RecordSet,
+  replies,
+  send,
+  session,
+  settle,
+  subscribe,
+  tags,
+  unsubscribe,
+  withOptions,
+} from './support/test-bench.ts';
+import type { UnsentRequest } from './support/test-bench.ts';
+
+const [orders, invoices] = ['/queue/orders', '/queue/invoices'];
+const name = { host: '/', login: 'shop', xid: 'x' };
+
+function order(of: string, action: BranchAction, xid = 'x', login = 'shop'): UnsentRequest {
+  const branch = { ...name, login, xid, action };
+  return { type: 'commit', session: session(of), sends: [], settlements: [], branch };
+}
+
+/** `sends`: `DESTINATION BODY`. `acked`: tags of the subscription 1. */
+function prepare(of: string, sends: readonly string[], acked: readonly number[] = [], xid = 'x'): UnsentRequest {
+  return {
+    ...order(of, 'prepare', xid),
+    sends: sends.map((one) => ({ destination: one.split(' ')[0]!, message: newMessage(one.split(' ')[1]!) })),
+    settlements: acked.length === 0 ? [] : [{ subscription: 1, outcome: 'ack', tags: acked }],
+  } as UnsentRequest;
+}
+
+function independent(...names: readonly string[]): UnsentRequest[] {
+  return names.map((one) => ({ type: 'beginIndependent', session: session(one) }));
+}
+
+function statusOf(bench: Bench, xid = 'x'): BranchStatus {
+  return bench.broker.replica.branches.statusOf({ ...name, xid });
+}
+
+function decide(bench: Bench, action: OperatorAction): Effect[] {
+  bench.broker.master!.queueAdmin!.decideBranch(bench.broker.replica.branches.listUnfinished()[0]!.position, action);
+  return bench.rest();
+}
+
+/** The relay `r` has prepared to turn an order into two invoices, which `i` waits for. */
+function prepared(options: ConstructorParameters<typeof Bench>[0] = {}): { bench: Bench; tag: number } {
+  const bench = new Bench({ checksInvariants: true, ...options });
+  bench.do(...independent('r', 'm'), subscribe('i', 1, invoices));
+  const [tag] = tags(bench.do(send('p', orders, 'order'), subscribe('r', 1, orders)));
+  bench.do(prepare('r', [`${invoices} one`, `${invoices} two`], [tag!]));
+  return { bench, tag: tag! };
+}
+
+/** Continues from a snapshot in a new process. `change` works on the state before it. */
+function restart(bench: Bench, change: (broker: Broker) => void = () => {}): void {
+  change(bench.broker);
+  const next = new Broker({ ...bench.options, run: `after ${bench.applied}` });
+  const records = new RecordSet();
+  const restore = next.restore((position) => records.retain(position));
+  for (const chunk of bench.broker.replica.snapshot()) restore.write(chunk);
+  restore.finish([]);
+  t.equal(next.replica.digest(), bench.broker.replica.digest());
+  t.same(records.positions, bench.records.positions);
+  bench.replaceBroker(next);
+}
+
+function isBalanced(bench: Bench): boolean {
+  return [...checkAccounts(bench.broker.replica.state)].every((imbalance) => imbalance === null);
+}
+
+t.test('a prepared branch hides its messages and keeps what it has acknowledged', async (t) => {
+  const { bench, tag } = prepared();
+  t.equal(statusOf(bench), 'prepared');
+  t.same(deliveries(bench.do(end('r', 'lost'), subscribe('o', 1, orders))), []);
+  t.same(deliveries([...bench.changeMaster(), ...bench.rest()]), []);
+  t.equal(bench.broker.master!.queueAdmin!.drop(orders, [tag], true)?.messages, 0, 'a purge leaves the message');
+  restart(bench);
+  t.same(deliveries(bench.do(subscribe('o', 1, orders), subscribe('i', 1, invoices))), []);
+  t.same(deliveries(bench.do(order('m', 'commit'))), ['i/1 one', 'i/1 two']);
+  t.equal(statusOf(bench), 'committed');
+  t.equal(bench.broker.replica.state.queues.get(orders)?.list.length ?? 0, 0);
+  t.equal(bench.records.positions.size, 2);
+  t.ok(isBalanced(bench));
+});
+
+t.test('the messages of a commit are new ones, and are in their queues before its answer', async (t) => {
+  const { bench } = prepared();
+  t.same(deliveries(bench.do(send('p', invoices, 'later'))), ['i/1 later']);
+  bench.ask(order('r', 'commit'));
+  t.same(replies(bench.apply(2)), []);
+  t.equal(bench.broker.replica.state.queues.get(invoices)!.list.length, 3);
+  t.same(replies(bench.apply()), ['r']);
+  t.same(deliveries(bench.do(order('r', 'commit'))), [], 'a repetition changes nothing');
+});
+
+t.test('the next master sends what is left of a commit, once', async (t) => {
+  const { bench } = prepared();
+  bench.ask(order('r', 'commit'));
+  const first = bench.apply(1);
+  t.equal(statusOf(bench), 'committed');
+  const effects = [...first, ...bench.changeMaster(), ...bench.rest()];
+  t.same(deliveries(effects), ['i/1 one', 'i/1 two']);
+  t.same(replies(effects), ['r']);
+});
+
+t.test('after its own rollback, the consumer still has the message', async (t) => {
+  const { bench, tag } = prepared();
+  t.same(deliveries(bench.do(subscribe('o', 1, orders), order('r', 'rollBack'))), []);
+  t.equal(statusOf(bench), 'rolledBack');
+  t.same([...bench.records.positions], [tag]);
+  t.same(replies(bench.do(prepare('r', [], [tag], 'y'), order('r', 'commit', 'y'))), ['r', 'r']);
+  t.equal(bench.records.positions.size, 0);
+});
+
+t.test('any other rollback returns the message to its queue', async (t) => {
+  const foreign = prepared().bench;
+  t.same(deliveries(foreign.do(order('m', 'rollBack'))), ['r/1 order again #2']);
+  const closed = prepared().bench;
+  closed.do(unsubscribe('r', 1), subscribe('o', 1, orders));
+  t.same(deliveries(closed.do(order('r', 'rollBack'))), ['o/1 order again #2']);
+});
+
+t.test('a branch is prepared once', async (t) => {
+  const { bench } = prepared();
+  const again = prepare('m', [`${invoices} again`]);
+  const repeated = { ...again, branch: { ...name, action: 'prepareOnce' } } as UnsentRequest;
+  t.same(replies(bench.do(again, order('m', 'abandon'))), ['m no-such-message', 'm']);
+  t.same(deliveries(bench.do(order('m', 'commit'))), ['i/1 one', 'i/1 two']);
+  t.same(replies(bench.do(repeated)), ['m no-such-message']);
+  t.same(replies(bench.do(again)), ['m'], 'a manager can use a finished id again');
+  bench.do(order('m', 'abandon', 'late'));
+  t.same(replies(bench.do(prepare('r', [`${invoices} late`], [], 'late'))), ['r no-such-message']);
+  t.equal(statusOf(bench, 'late'), 'abandoned');
+});
+
+t.test('a user has its own branches, and a limit for them', async (t) => {
+  const { bench } = prepared({ checksInvariants: false });
+  bench.do(order('m', 'rollBack', 'x', 'other'));
+  t.equal(statusOf(bench), 'prepared');
+  t.same(bench.broker.replica.branches.listUnfinished({ ...name, login: 'other' }), []);
+  bench.do(...Array.from({ length: branchesPerOwnerMax - 1 }, (_, i) => order('m', 'prepare', `${i}`)));
+  t.same(replies(bench.do(order('m', 'prepare', 'y'), order('m', 'prepare', 'y', 'other'))), ['m store-full', 'm']);
+});
+
+t.test('limits count a message from its preparation on, and do not refuse its commit', async (t) => {
+  const bench = new Bench({ ...everywhere({ maxMessages: 2, whenFull: 'reject' }), hasQueueLimits: () => true });
+  bench.do(...independent('r', 'p'), prepare('r', [`${invoices} one`, `${invoices} two`]));
+  t.same(replies(bench.do(send('p', invoices, 'no'), prepare('r', [`${invoices} no`], [], 'y'))), [
+    'p queue-full',
+    'r queue-full',
+  ]);
+  t.same(replies(bench.do(order('r', 'commit'))), ['r']);
+  t.same(deliveries(bench.do(subscribe('i', 1, invoices))), ['i/1 one', 'i/1 two']);
+});
+
+t.test('an acknowledged message does not expire while its branch is prepared', async (t) => {
+  const { bench } = prepared(everywhere({ timeToLive: 5000, deadLetterQueue: null }));
+  bench.pass(20_000);
+  t.equal(bench.broker.replica.state.queues.get(orders)!.list.length, 1);
+  bench.do(order('m', 'rollBack'));
+  bench.pass(5000);
+  t.equal(bench.records.positions.size, 0);
+});
+
+t.test('subscribers get a topic message at its commit', async (t) => {
+  const bench = new Bench({ checksInvariants: true });
+  const topic = '/topic/news';
+  bench.do(subscribe('s', 1, topic), withOptions(subscribe('r', 1, topic), { noLocal: true }));
+  bench.do(withOptions(subscribe('d', 1, topic), { durableName: 'd' }));
+  t.same(deliveries(bench.do(prepare('r', [`${topic} news`]))), []);
+  t.same(deliveries(bench.do(order('r', 'commit'))).toSorted(), ['d/1 news', 's/1 news']);
+});
+
+t.test("an operator's decision stays until it is forgotten", async (t) => {
+  const { bench } = prepared();
+  const sent = decide(bench, 'commit');
+  t.same(deliveries(sent), ['i/1 one', 'i/1 two']);
+  bench.do(settle('i', 1, 'ack', tags(sent)), order('m', 'rollBack'));
+  restart(bench);
+  t.equal(statusOf(bench), 'committedByOperator');
+  t.equal(bench.broker.replica.branches.listUnfinished().length, 1);
+  bench.do(order('m', 'forget'));
+  t.same([statusOf(bench), bench.broker.replica.branches.listUnfinished()], ['committed', []]);
+});
+
+t.test('only an operator rolls a revived branch back', async (t) => {
+  const { bench } = prepared();
+  restart(bench, ({ replica }) => replica.reviveBranches(new Set()));
+  t.same(deliveries(bench.do(subscribe('o', 1, orders), order('m', 'rollBack'))), []);
+  t.equal(statusOf(bench), 'revived');
+  t.same(deliveries(decide(bench, 'rollBack')), ['o/1 order again #2']);
+  t.equal(statusOf(bench), 'rolledBackByOperator');
+});
