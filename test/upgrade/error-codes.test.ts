@@ -1,4 +1,4 @@
-/** Each ERROR has the same code whichever version the master runs, and the client knows the codes of an old node. */
+/** Each ERROR has the same code whichever version the master runs, also at a node of 0.10.0. */
 import { connect } from '@lockstep/client';
 import type { ConnectOptions } from '@lockstep/client';
 import type { ErrorCode } from '@lockstep/stomp-server/codec';
@@ -9,6 +9,7 @@ import { ClientSocket } from '../harness/client-socket.ts';
 import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
+import { lockstep } from '../harness/program-runs.ts';
 import { ReceiptClient } from '../harness/receipt-client.ts';
 import type { FrameHeaders } from '../harness/receipt-client.ts';
 import { buildReleased } from '../harness/released-build.ts';
@@ -105,11 +106,11 @@ const refusals: readonly (readonly [code: ErrorCode, text: string, connect: Fram
   ['unsupported', 'lockstep-key', ann, send('/queue/stream', { 'lockstep-key': 'k' })],
 ];
 
-async function prepare(t: Test, { stompPort }: ProcessNode): Promise<void> {
+async function prepare(t: Test, { stompPort }: ProcessNode, steps = preparation): Promise<void> {
   const other = await ReceiptClient.accepted(stompPort, { ...ann, 'client-id': 'taken' });
   const single = await ReceiptClient.accepted(stompPort, { ...ann, host: 'single' });
   t.teardown(() => [other, single].forEach(({ raw }) => raw.drop()));
-  for (const step of preparation) await other.confirm(...step);
+  for (const step of steps) await other.confirm(...step);
 }
 
 async function checkFrames(t: Test, { stompPort, wsPort }: ProcessNode): Promise<void> {
@@ -161,19 +162,26 @@ t.test('a master of this version', async (t) => {
   });
 });
 
-t.test('a master of 0.9.0, which has no codes', async (t) => {
-  const launch = { build: await buildReleased('0.9.0') };
+t.test('a cluster with nodes of 0.10.0, whose refusals share a code', async (t) => {
+  const launch = { build: await buildReleased('0.10.0') };
   const cluster = await ProcessCluster.start({ launch, config, login: 'ann:guest' });
   t.teardown(() => cluster.stop(!t.passing()));
-  const master = await cluster.settled();
-  const slave = cluster.nodes.find((node) => node !== master)!;
-  await cluster.kill(slave, 'SIGTERM');
-  slave.launch = {};
-  cluster.revive(slave);
-  t.equal(await cluster.settled(), master);
-  await t.test('a slave of this version adds the codes, and the client derives them at the master', async (t) => {
-    await prepare(t, slave);
-    await checkFrames(t, slave);
-    await checkClient(t, cluster.uriOf(master));
+  const old = await cluster.settled();
+  const upgraded = cluster.nodes.find((node) => node !== old)!;
+  await cluster.kill(upgraded, 'SIGTERM');
+  upgraded.launch = {};
+  cluster.revive(upgraded);
+  t.equal(await cluster.settled(), old);
+  await t.test('a slave of this version finds the codes', async (t) => {
+    await prepare(t, upgraded);
+    await checkFrames(t, upgraded);
+  });
+  await until('the upgraded node to be the master', async () => {
+    await lockstep('transfer', upgraded.id, '--admin', `http://ann:guest@127.0.0.1:${upgraded.adminPort}`);
+    return (await cluster.settled()) === upgraded;
+  });
+  await t.test('a master of this version sends codes that a slave of 0.10.0 knows', async (t) => {
+    await prepare(t, old, preparation.slice(1));
+    await checkFrames(t, old);
   });
 });

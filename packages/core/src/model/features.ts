@@ -17,6 +17,8 @@ export const featureLevels = {
   linkGaps: 11,
   /** JMS clients can name a temporary destination as an ordinary queue or topic. */
   plainReplyAddresses: 11,
+  /** The master's refusals have the codes `forbidden`, `in-use`, `not-found` and `unsupported`. */
+  refusalCauses: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

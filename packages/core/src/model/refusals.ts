@@ -17,6 +17,10 @@ export const refusalNumbers: Readonly<Record<Refusal['code'], number>> = {
   'queue-full': 6,
   'client-id-in-use': 7,
   'host-full': 8,
+  forbidden: 9,
+  'in-use': 10,
+  'not-found': 11,
+  unsupported: 12,
 };
 
 const codesByNumber = new Map(
@@ -28,9 +32,18 @@ export function refusalCodeOf(number: number): Refusal['code'] | undefined {
   return codesByNumber.get(number);
 }
 
+const lastingCodes: ReadonlySet<Refusal['code']> = new Set([
+  'too-large',
+  'bad-destination',
+  'forbidden',
+  'in-use',
+  'not-found',
+  'unsupported',
+]);
+
 /** True if the same request may pass later. */
 export function isTemporaryRefusal({ code }: Refusal): boolean {
-  return code !== 'too-large' && code !== 'bad-destination';
+  return !lastingCodes.has(code);
 }
 
 const nameLengthMax = 60;
@@ -113,23 +126,23 @@ export function subscriptionInUse(subscription: number): Refusal {
 
 export function durableSubscriptionInUse(queue: string): Refusal {
   const message = `${shortenName(queue)}: this durable subscription has a subscriber; only its policy can let several share it`;
-  return { code: 'bad-destination', message };
+  return { code: 'in-use', message };
 }
 
 /** Contains `resource-locked`, because clients of RabbitMQ look for its `RESOURCE_LOCKED`. */
 export function queueLocked(queue: string): Refusal {
   const message = `${shortenName(queue)}: resource-locked: it belongs to another connection (exclusive:true)`;
-  return { code: 'bad-destination', message };
+  return { code: 'in-use', message };
 }
 
 export function queueExists(queue: string): Refusal {
   const message = `${shortenName(queue)}: resource-locked: it has messages or consumers, and can't become exclusive`;
-  return { code: 'bad-destination', message };
+  return { code: 'in-use', message };
 }
 
 /** `problem`: at most 85 bytes. */
-export function streamRefusal(destination: string, problem: string): Refusal {
-  return { code: 'bad-destination', message: `${shortenName(destination)}: ${problem}` };
+export function streamRefusal(code: Refusal['code'], destination: string, problem: string): Refusal {
+  return { code, message: `${shortenName(destination)}: ${problem}` };
 }
 
 /** `cause`: the refusal of the earlier message. Null: it is not known here, and the session's node adds it. */

@@ -369,7 +369,11 @@ export interface Refusal {
     | 'no-such-message'
     | 'too-large'
     | 'bad-destination'
-    | 'behind-refused';
+    | 'behind-refused'
+    | 'forbidden'
+    | 'in-use'
+    | 'not-found'
+    | 'unsupported';
   /** Text for people: the event, the place and the remedy. At most 150 bytes. */
   readonly message: string;
 }

@@ -43,6 +43,7 @@ export function findConflict(
   const { retainFor, retainBytes } = options.policyOf(existing.queue);
   const differs = (header: string, value: number, unit: string): Refusal =>
     streamRefusal(
+      'unsupported',
       existing.queue,
       `${header} differs from the stream's (${value === 0 ? 'none' : value + unit}): omit it`,
     );

@@ -12,6 +12,10 @@ const codes = [
   'queue-full',
   'client-id-in-use',
   'host-full',
+  'forbidden',
+  'in-use',
+  'not-found',
+  'unsupported',
 ];
 
 t.test('refusal codes keep their numbers', async (t) => {

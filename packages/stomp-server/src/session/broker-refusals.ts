@@ -18,20 +18,11 @@ const codesOfRefusals: Readonly<Record<Refusal['code'], ErrorCode>> = {
   'no-such-message': 'rolled-back',
   'too-large': 'too-large',
   'bad-destination': 'invalid-destination',
+  forbidden: 'forbidden',
+  'in-use': 'in-use',
+  'not-found': 'not-found',
+  unsupported: 'unsupported',
 };
-
-/**
- * The causes that share the refusal `bad-destination`. The codes of refusals are stored in the log, and a master of an
- * earlier version sends no finer ones, so only the text tells these causes apart. The first match counts. A destination's
- * name cannot match, because `shortenName` leaves no blanks in it.
- */
-const causesOfBadDestination: readonly (readonly [RegExp, ErrorCode])[] = [
-  [/ has no \w+ permission| is restricted, and |: only a user with |that the user may not read/, 'forbidden'],
-  [/, but it is a stream: /, 'unsupported'],
-  [/: resource-locked: |subscription has a subscriber|become a stream: |the stream of another topic/, 'in-use'],
-  [/ is no stream|: the topic retains nothing/, 'not-found'],
-  [/ need feature level | differs from the stream's | has no offsets|: a stream needs /, 'unsupported'],
-];
 
 const codesOfClosedSessions: Readonly<Record<CloseSession['code'], ErrorCode>> = {
   'slow-consumer': 'subscription-lost',
@@ -39,13 +30,6 @@ const codesOfClosedSessions: Readonly<Record<CloseSession['code'], ErrorCode>> =
   'lost-turn': 'subscription-lost',
   refused: 'broker-full',
 };
-
-function errorCodeOf({ code, message }: Refusal): ErrorCode {
-  // Below the feature `hostAdmission`, a master reports a full virtual host as a full queue.
-  if (code === 'queue-full' && /^(?:x-expires: )?virtual host /.test(message)) return 'broker-full';
-  const cause = code === 'bad-destination' ? causesOfBadDestination.find(([words]) => words.test(message)) : undefined;
-  return cause?.[1] ?? codesOfRefusals[code];
-}
 
 /** The ERROR for a request that has failed for that reason. */
 export function failedRequest(
@@ -62,7 +46,9 @@ export function failedRequest(
 
 /** `reason`: the text of the refusal, as far as the client may see it. */
 export function refusedByBroker(request: PendingBrokerRequest, refusal: Refusal, reason: string): FrameError {
-  const error = failedRequest(request, errorCodeOf(refusal), reason).with({ isTemporary: isTemporaryRefusal(refusal) });
+  const error = failedRequest(request, codesOfRefusals[refusal.code], reason).with({
+    isTemporary: isTemporaryRefusal(refusal),
+  });
   if (refusal.code === 'host-full') {
     const hint = 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.';
     return error.with({ message: `${request.command}: ${reason}`, hint });

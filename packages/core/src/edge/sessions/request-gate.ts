@@ -239,7 +239,7 @@ export class RequestGate {
     session.gate = 'closed';
     this.#parts.localCopies.whenSynced(() => {
       const message = recheck();
-      this.#open(session, message === null ? null : { code: 'bad-destination', message });
+      this.#open(session, message === null ? null : { code: 'forbidden', message });
     });
   }
 

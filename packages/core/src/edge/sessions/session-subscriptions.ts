@@ -157,7 +157,7 @@ export class SessionSubscriptions {
     const sources = this.#parts.readers.sourcesOf(request);
     if (sources !== null) return this.#read(session, request, sources);
     const stream = parts.length > 1 ? queues.find((queue) => this.#parts.readers.isStream(queue)) : undefined;
-    if (stream !== undefined) return streamRefusal(stream, 'a stream needs a subscription of its own');
+    if (stream !== undefined) return streamRefusal('unsupported', stream, 'a stream needs a subscription of its own');
     const refusal = this.#declare(session, request);
     if (refusal !== null) return refusal;
     const bound = boundQueueOf(request, session);
@@ -180,14 +180,15 @@ export class SessionSubscriptions {
   }
 
   #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): Refusal | null {
-    if (request.refusalAsReader !== undefined) return streamRefusal(sources[0]!, request.refusalAsReader);
+    if (request.refusalAsReader !== undefined)
+      return streamRefusal('unsupported', sources[0]!, request.refusalAsReader);
     // The name of a subscription's queue joins the name that the client gave and the topic. Two different pairs of name
     // and topic can give the same queue.
     const topic = request.options?.durableName
       ? this.#parts.state.declarations.bindingOf(sources[0]!)?.topic
       : undefined;
     if (topic !== undefined && topic !== request.destination)
-      return streamRefusal(sources[0]!, 'it is the stream of another topic: use another x-queue-name');
+      return streamRefusal('in-use', sources[0]!, 'it is the stream of another topic: use another x-queue-name');
     const owner = request.options?.owner;
     if (owner !== undefined && request.stream !== undefined) this.#registerOwner(session, sources[0]!, owner);
     this.of(session).set(request.subscription, this.#parts.readers.subscribe(session, request, sources));

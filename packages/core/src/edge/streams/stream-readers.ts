@@ -282,7 +282,7 @@ export class StreamReaders implements StreamWatcher {
     }
     while (!ports.state.messages.streams.isEnabled) yield 'wait';
     const refusal = isBoundToHiddenTopic(ports, session, request.destination)
-      ? streamRefusal(request.destination, 'it is bound to a topic that the user may not read')
+      ? streamRefusal('forbidden', request.destination, 'it is bound to a topic that the user may not read')
       : this.#refusalOf(cursor);
     if (refusal !== null) {
       this.remove(subscription);
@@ -312,12 +312,15 @@ export class StreamReaders implements StreamWatcher {
         const isRetained =
           retainsMessages(options.policyOf(source)) || options.retainedTopics().some((one) => pattern?.overlaps(one));
         if (!isRetained || !isNamedTopic(source) || isAdvisoryTopic(source))
-          return streamRefusal(source, 'the topic retains nothing: x-stream-offset needs retainFor in its policy');
+          return streamRefusal(
+            'not-found',
+            source,
+            'the topic retains nothing: x-stream-offset needs retainFor in its policy',
+          );
       } else if (isDurableQueue(source) && !isDeclared(source))
-        return streamRefusal(source, 'a durable subscription has no offsets: leave out x-stream-offset');
-      // Released clients recognise the next refusal by the words "is no stream".
+        return streamRefusal('unsupported', source, 'a durable subscription has no offsets: leave out x-stream-offset');
       else if (!isDeclared(source))
-        return streamRefusal(source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
+        return streamRefusal('not-found', source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
     }
     return null;
   }

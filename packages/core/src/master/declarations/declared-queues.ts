@@ -118,15 +118,15 @@ export class DeclaredQueues {
     const { queue } = wanted;
     const existing = state.declarations.streamOf(queue);
     if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
-    if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, endsWithConsumer);
+    if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal('in-use', queue, endsWithConsumer);
     const isPermitted = this.isInScope(queue, scope);
     // The policy makes the queue a stream anyway. Without the permission, the client only cannot choose its limits.
     if (isStreamByPolicy(options, queue)) return isPermitted ? wanted : policyStream(queue);
     if (wanted.isByPolicy)
-      return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
-    if (!this.#isFree(queue)) return streamRefusal(queue, inUse);
-    if (!isPermitted) return streamRefusal(queue, notPermitted);
-    if (this.#isAliasOfUsedQueue(queue)) return streamRefusal(queue, aliasInUse);
+      return streamRefusal('not-found', queue, "it is no stream by the master's policy: give all nodes the same");
+    if (!this.#isFree(queue)) return streamRefusal('in-use', queue, inUse);
+    if (!isPermitted) return streamRefusal('forbidden', queue, notPermitted);
+    if (this.#isAliasOfUsedQueue(queue)) return streamRefusal('in-use', queue, aliasInUse);
     // The queue of a durable subscription stays subject to the limits of its topics.
     return isTopicBacklog(queue) ? { ...wanted, hasTopicLimits: true } : wanted;
   }
