@@ -36,9 +36,9 @@ t.test('an exclusive queue accepts all senders, but only consumers of its own co
   t.same(deliveries(bench.do(send('p', '/queue/n', '1'))), ['a/1 1']);
   const others = bench.do(subscribe('b', 1, '/queue/n'), own('c'), declare('c', 1, '/queue/n', exclusive));
   t.same(replies(others), ['c'], 'the requests wait, since the owner may be about to disconnect');
-  t.same(replies(bench.pass(1000)).toSorted(), ['b bad-destination', 'c bad-destination']);
+  t.same(replies(bench.pass(1000)).toSorted(), ['b in-use', 'c in-use']);
   t.same(replies(bench.do(declare('d', 1, '/queue/n', autoDelete))), []);
-  t.same(replies(bench.pass(1000)), ['d bad-destination']);
+  t.same(replies(bench.pass(1000)), ['d in-use']);
   t.same(replies(bench.do(subscribe('a', 2, '/queue/n', 1))), ['a'], 'the connection itself may subscribe again');
   t.same(deliveries(bench.do(send('p', '/queue/n', '2'), send('p', '/queue/n', '3'))).length, 2);
 });
@@ -74,7 +74,7 @@ t.test('a connection gets a new exclusive queue if the earlier owner disconnects
   );
   t.same([replies(left), deliveries(left)], [['b', 'b'], []]);
   t.same(deliveries(bench.do(send('p', '/queue/n', '2'))), ['b/1 2']);
-  t.same(replies(bench.pass(1000)), ['c bad-destination']);
+  t.same(replies(bench.pass(1000)), ['c in-use']);
 });
 
 t.test('an exclusive queue keeps its owner over a change of master', async (t) => {
@@ -83,7 +83,7 @@ t.test('an exclusive queue keeps its owner over a change of master', async (t) =
   bench.changeMaster();
   bench.rest();
   bench.do(subscribe('b', 1, '/queue/n'));
-  t.same(replies(bench.pass(1000)), ['b bad-destination']);
+  t.same(replies(bench.pass(1000)), ['b in-use']);
   t.same(deliveries(bench.do(send('p', '/queue/n', '2'))), ['a/1 2']);
   bench.ask(end('a', 'lost'));
   bench.changeMaster();
@@ -99,7 +99,7 @@ t.test('a queue with messages or consumers cannot be declared exclusive', async 
     declare('a', 1, '/queue/full', exclusive),
     declare('a', 2, '/queue/used', exclusive),
   );
-  t.same(replies([...asked, ...bench.pass(1000)]).toSorted(), ['a', 'a bad-destination', 'a bad-destination']);
+  t.same(replies([...asked, ...bench.pass(1000)]).toSorted(), ['a', 'a in-use', 'a in-use']);
   bench.do(end('a', 'clean'));
   t.same(depths(bench), ['/queue/full 1']);
 });
@@ -110,9 +110,9 @@ t.test('patterns, composites and browsers of other connections cannot read an ex
   bench.do(unsubscribe('a', 1));
   t.same(deliveries(bench.do(send('p', '/queue/n', '1'), send('p', '/queue/m', '2'))), ['wide/1 2']);
   t.same(deliveries(bench.pass(1000)), []);
-  t.same(replies(bench.do(subscribe('b', 1, '/queue/n,/queue/m'))), ['b bad-destination']);
+  t.same(replies(bench.do(subscribe('b', 1, '/queue/n,/queue/m'))), ['b in-use']);
   const browse = (of: string, queue: string): UnsentRequest => withOptions(subscribe(of, 1, queue), { browser: true });
-  t.same(replies(bench.do(browse('c', '/queue/n'))), ['c bad-destination']);
+  t.same(replies(bench.do(browse('c', '/queue/n'))), ['c in-use']);
   t.same(deliveries(bench.do(browse('d', '/queue/>'))), ['d/1 2']);
 });
 
@@ -178,7 +178,7 @@ t.test('a node declares its clients’ exclusive queues again after its lease ha
   bench.rest();
   t.same(deliveries(bench.do(send('p', '/queue/n', '2'))), ['a/1 2']);
   t.same(replies(bench.do(subscribe('c', 1, '/queue/n'))), []);
-  t.same(replies(bench.pass(1000)), ['c bad-destination']);
+  t.same(replies(bench.pass(1000)), ['c in-use']);
   bench.do(end('a', 'lost'), end('b', 'lost'));
   t.same([depths(bench), bench.records.positions.size], [[], 0]);
   t.same(deliveries(bench.do(subscribe('c', 2, '/queue/m'), send('p', '/queue/m', '3'))), ['c/2 3']);

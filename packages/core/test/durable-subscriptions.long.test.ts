@@ -166,7 +166,7 @@ t.test('a durable subscription has one subscriber at a time unless its policy al
   bench.do(durable('c', 1, '/topic/t', 'n'));
   t.same(replies(bench.do(durable('d', 1, '/topic/t', 'n'), endDurable('e', 'n'))), []);
   bench.now += 1000;
-  t.same(replies(bench.do()), ['d bad-destination', 'e bad-destination']);
+  t.same(replies(bench.do()), ['d in-use', 'e in-use']);
   t.same(replies(bench.do(durable('f', 1, '/topic/t', 'n'))), []);
   t.same(replies(bench.do(end('c', 'lost'))), ['f'], 'f waited for the earlier subscriber to leave');
   const shared = new Bench(everywhere({ ...defaultPolicy, sharedSubscriptions: true }));
@@ -314,7 +314,7 @@ t.test('a durable subscription without a client-id is shared by all its subscrib
   t.same(replies(bench.do(durable('d', 1, '/topic/t', '_.s.t'))), ['d']);
   t.same(deliveries(bench.do(send('p', '/topic/t', '1'), send('p', '/topic/t', '2'))).toSorted(), ['c/1 1', 'd/1 2']);
   bench.do(durable('c', 2, '/topic/t', 'client.s'));
-  t.same(replies([...bench.do(durable('d', 2, '/topic/t', 'client.s')), ...bench.pass(600)]), ['d bad-destination']);
+  t.same(replies([...bench.do(durable('d', 2, '/topic/t', 'client.s')), ...bench.pass(600)]), ['d in-use']);
 });
 
 t.test('a non-durable named queue is deleted soon after its last consumer has left', async (t) => {

@@ -27,8 +27,8 @@ t.test("the master decides whether a producer's declaration concerns a new queue
     return [cluster.answerTo(token), cluster.nodes.a.broker.replica.isStream(queue)];
   };
   t.same(declare('new', 'new'), ['RECEIPT', true]);
-  t.same(declare('new', 'left'), ['bad-destination', false]);
-  t.same(declare('none', 'new'), ['bad-destination', false]);
+  t.same(declare('new', 'left'), ['forbidden', false]);
+  t.same(declare('none', 'new'), ['forbidden', false]);
   t.same(declare('any', 'left'), ['RECEIPT', true]);
   const expires = (history: 'new' | 'consumed'): boolean => {
     const [cluster] = askAtLaggingNode({ type: 'expireQueue', queue, unusedMs: 60_000, onlyIfNew: true }, history);
@@ -53,7 +53,7 @@ t.test('a request with a recheck is judged by the state of the master, and holds
   cluster.run();
   t.same(
     tokens.map((token) => cluster.answerTo(token)),
-    ['bad-destination', 'behind-refused'],
+    ['forbidden', 'behind-refused'],
   );
   t.not(cluster.nodes.a.broker.replica.topicOf('/dsub/d'), null);
 });

@@ -38,7 +38,7 @@ t.test('a SUBSCRIBE to an exclusive queue is refused only while the owner’s no
   };
   b.subscribe(1, queue);
   t.same(answers(bench.rest(), 'b'), []);
-  t.same(pass(), ['1 bad-destination']);
+  t.same(pass(), ['1 in-use']);
   bench.mastership.handleNodeDetached('a');
   b.subscribe(2, queue);
   t.same([pass(), pass()], [[], []], 'the client may be the owner, which has moved to another node');
@@ -71,6 +71,6 @@ t.test('a client of a node that was away gets its exclusive queue again when the
       a.sendToMaster({ type: 'unsubscribe', consumer: 1 });
       reportOwner(a, 2, false);
     }
-    t.same(pass(hasLeft ? 0 : 10_000), [hasLeft ? '1 taken' : '1 bad-destination']);
+    t.same(pass(hasLeft ? 0 : 10_000), [hasLeft ? '1 taken' : '1 in-use']);
   }
 });

@@ -4,7 +4,6 @@ import type {
   ConfiguredValues,
   DestinationPattern,
   DestinationPolicy,
-  PolicyKeysWith,
   PolicyValues,
   RetentionRule,
 } from '@lockstep/core';
@@ -26,8 +25,23 @@ import {
   virtualTopicOf,
 } from '@lockstep/kernel';
 
-/** The keys that all versions know. */
-type OriginalKey = PolicyKeysWith<{ feature: null }>;
+/** The keys that every rule has. */
+type OriginalKey =
+  | 'maxDeliveries'
+  | 'deadLetter'
+  | 'deadLetterQueue'
+  | 'redeliveryDelay'
+  | 'redeliveryBackoff'
+  | 'redeliveryDelayMax'
+  | 'timeToLive'
+  | 'expired'
+  | 'maxMessages'
+  | 'maxBytes'
+  | 'whenFull'
+  | 'deleteIdle'
+  | 'retain'
+  | 'slowSubscriber'
+  | 'sharedSubscriptions';
 
 /**
  * An entry of `destinations`: the configured policy for all destinations that match a pattern. Nodes send rules to each
