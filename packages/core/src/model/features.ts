@@ -19,6 +19,8 @@ export const featureLevels = {
   plainReplyAddresses: 11,
   /** The state has the prepared branches of two-phase commit. */
   preparedBranches: 11,
+  /** The master's refusals have the codes `forbidden`, `in-use`, `not-found` and `unsupported`. */
+  refusalCauses: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;
