@@ -1,5 +1,4 @@
 import type { ListedHost } from '@lockstep/admin';
-import { featureLevels } from '@lockstep/core';
 import { defaultHost, isText, plainName } from '@lockstep/kernel';
 
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
@@ -89,22 +88,22 @@ function describeChange(document: SettingsDocument | undefined, change: ChangeRe
 /**
  * Begins an import, and sends all lines of the export but the closing one, which it returns.
  *
- * A backup or a file of `members rejoin` also has lines with a saved log or state, which a master of an earlier version
- * takes for damage. They are therefore left out, unless the receiver is known to ignore them (`isThisVersion`).
+ * A backup or a file of `members rejoin` also has lines with a saved log or state, which the receiver ignores.
+ * They are left out, unless the receiver is this process (`isLocal`).
  */
 export async function sendExport(
   { file, damages }: CheckedExport,
   flags: CheckExportFlags,
   blocks: BlockSender,
   machine: MachinePorts,
-  isThisVersion = false,
+  isLocal = false,
 ): Promise<string> {
   const queue = readTargetQueue(flags);
   const select = readItemSelector(flags);
   const isWhole = queue === null && (flags.only ?? flags.host) === undefined;
   const bar = new ProgressBar('importing', flags.json === true);
   await blocks.begin();
-  if (isWhole && damages.length === 0 && (isThisVersion || !(await hasLogOrState(file, machine))))
+  if (isWhole && damages.length === 0 && (isLocal || !(await hasLogOrState(file, machine))))
     return sendUnchanged(file, blocks, bar, machine);
   const { version, origin } = await readHead(file, machine);
   const lines = new ExportRewriter(queue);
@@ -164,21 +163,11 @@ async function importMissing(
 ): Promise<boolean> {
   const broker = await BrokerView.open(ports);
   const isDamaged = await isDamagedExport(file, { partial }, ports);
-  const report =
-    broker === null || isDamaged
-      ? null
-      : await reconcileWith(
-          broker,
-          [file],
-          { yes: true, json, partial, fromEntry: null, isForSuccessors: true },
-          ports,
-        );
+  const report = isDamaged
+    ? null
+    : await reconcileWith(broker, [file], { yes: true, json, partial, fromEntry: null, isForSuccessors: true }, ports);
   if (report === null || typeof report === 'string') {
-    const why = isDamaged
-      ? 'it is damaged'
-      : broker === null
-        ? `that needs feature level ${featureLevels.reconciliations}`
-        : 'the broker has not replaced its cluster';
+    const why = isDamaged ? 'it is damaged' : 'the broker has not replaced its cluster';
     ports.warn(`${file} is not compared with the broker, because ${why}, ${doubles}`);
     return false;
   }

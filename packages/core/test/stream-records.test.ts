@@ -18,10 +18,9 @@ function retains(list: readonly RetentionRule[], topic: string): boolean {
   return list.find(({ topics }) => DestinationPattern.parse(topics)!.covers(topic))?.retains === true;
 }
 
-function withRules(first: string, level = 6): [Bench, (next: string) => void] {
+function withRules(first: string): [Bench, (next: string) => void] {
   let list = rules(first);
   const bench = new Bench({
-    featureLevel: () => level,
     policyOf: (name) => ({ ...defaultPolicy, retain: retains(list, name) ? 9 : 0 }),
     retainedTopics: () => list.flatMap((rule) => (rule.retains ? [rule.topics] : [])),
     retentionRules: () => list,
@@ -85,13 +84,6 @@ t.test('each topic that loses its retention is in the result, for all short list
   );
   t.same(missed.slice(0, 1), []);
   t.same(findLostRetention(rules('-r.a r.>'), rules('x -r.a r.>')), []);
-});
-
-t.test('below feature level 6, the log gets no command about records', async (t) => {
-  const [bench, change] = withRules('r.a', 5);
-  change('r.b');
-  t.equal(startOf(bench.do(send('p', '/topic/r.b', '1'), read('/topic/r.b', 'first'))).origin, '');
-  t.notOk(bench.log.commands.some(({ bytes }) => bytes[1]! > 85));
 });
 
 t.test('an offset with another origin starts at the first message', async (t) => {

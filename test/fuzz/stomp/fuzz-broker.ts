@@ -6,7 +6,6 @@ import type {
   BrokerPort,
   DestinationSendStatus,
   Effect,
-  Feature,
   Message,
   MessageFilter,
   Request,
@@ -91,11 +90,10 @@ export class FuzzBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly branches = null;
   readonly findTemporary = (): undefined => undefined;
-  readonly hasFeature: BrokerPort['hasFeature'];
 
-  constructor(random: SimRandom, features: readonly Feature[] = []) {
-    this.hasFeature = (feature) => features.includes(feature);
+  constructor(random: SimRandom) {
     this.#random = random;
   }
 

@@ -1,4 +1,3 @@
-import { featureLevels } from '@lockstep/core';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { History } from '../../history/history.ts';
@@ -15,24 +14,13 @@ import { groupOf, MessageLedger, TransactedConsumer } from './transacted-consume
  */
 export class Pulls implements Feature {
   readonly histories: readonly History[];
-  readonly #context: FeatureContext;
   readonly #pulled = new MessageLedger(new History({ isUnique: true, isUnordered: true }));
   readonly #kept = new MessageLedger(new History({ isUnique: true, isUnordered: true }));
   readonly #producers: ProducerScript[] = [];
   readonly #consumers: (Puller | TransactedConsumer)[] = [];
-  #isClosed = false;
 
   constructor(context: FeatureContext) {
-    this.#context = context;
     this.histories = [this.#pulled.history, this.#kept.history];
-    this.#startAtLevel();
-  }
-
-  #startAtLevel(): void {
-    const context = this.#context;
-    if (this.#isClosed) return;
-    if (context.featureLevel() < featureLevels.pulls)
-      return void context.clients.clock.setTimer(100, () => this.#startAtLevel());
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),
       ['JMSXGroupID', groupOf(id)],
@@ -55,7 +43,6 @@ export class Pulls implements Feature {
   }
 
   close(): void {
-    this.#isClosed = true;
     for (const consumer of this.#consumers) consumer.isDraining = true;
     for (const producer of this.#producers) producer.close();
   }

@@ -7,7 +7,6 @@ import {
   defaultBrokerOptions,
   describeStoredQueue,
   discardCommand,
-  featureLevels,
   fromRepair,
   ImportWriter,
   MessageImport,
@@ -23,12 +22,9 @@ import type { Clock, Disk, LogPosition, Network, NodeId, Random } from '@lockste
 import { DestinationPolicies, entryBytesMax, explainMissingHost, ImportService } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
-import { ReplicatedLog } from '@lockstep/raft-log';
-import type { StateMachine } from '@lockstep/raft-log';
+import { HeldLevelError, ReplicatedLog, supportedLevels } from '@lockstep/raft-log';
+import type { ReplicatedLogOptions, StateMachine } from '@lockstep/raft-log';
 import type { DataOwner } from '@lockstep/server';
-
-/** The feature level that can store everything in an export. */
-const neededLevel = featureLevels.keys;
 
 const discardBatchMax = 10_000;
 /** Maximum size of commands that are proposed but not yet applied. */
@@ -91,7 +87,7 @@ export class SingleMemberLog {
 
   /**
    * Resolves when the log accepts proposals. `isRepairing`: see `ReplicatedLogOptions`. A command cannot know whether
-   * the node holds the feature level, so it raises only a level below `neededLevel`.
+   * the node holds the feature level, so it raises the level of older data only to the lowest one that it supports.
    */
   static async open(
     disk: Disk,
@@ -99,17 +95,19 @@ export class SingleMemberLog {
     ports: OfflinePorts = systemPorts(),
     isRepairing = false,
   ): Promise<SingleMemberLog> {
-    const held = await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: true });
-    if (held.#log!.level >= neededLevel) return held;
-    await held.close();
-    return SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: false });
+    try {
+      return await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: true });
+    } catch (error) {
+      if (!(error instanceof HeldLevelError)) throw error;
+      return SingleMemberLog.#open(disk, owner, ports, { isRepairing, levelMax: supportedLevels.min });
+    }
   }
 
   static async #open(
     disk: Disk,
     { broker, node }: DataOwner,
     ports: OfflinePorts,
-    mode: { readonly isRepairing: boolean; readonly holdsLevel: boolean },
+    mode: Pick<ReplicatedLogOptions, 'isRepairing' | 'holdsLevel' | 'levelMax'>,
   ): Promise<SingleMemberLog> {
     const singleLog = new SingleMemberLog(ports.clock, broker);
     const id = node as NodeId;
@@ -153,7 +151,6 @@ export class SingleMemberLog {
    * hosts and the policies. If the service reports an interruption, `flush` throws the cause.
    */
   async openImports(settings: SettingsDocument): Promise<ImportService> {
-    await this.#waitForLevel(neededLevel);
     // From here on, the state notes the times of the messages in streams.
     if (!this.#replica.state.messages.streams.isEnabled) await this.#propose(beginStreamsCommand());
     await this.flush();
@@ -175,7 +172,7 @@ export class SingleMemberLog {
     let start = 0;
     const target: ImportTarget = {
       state: replica.state,
-      level: () => log.level,
+      level: () => this.#log!.level,
       now: () => clock.wallMs(),
       lastStart: () => start,
       propose,
@@ -208,7 +205,6 @@ export class SingleMemberLog {
         indexBytesMax: Infinity,
         heapBytesMax: Infinity,
       },
-      level: target.level,
       clusterId: () => null,
       openLinks: () => void propose([writer.linkIdentity(this.#broker, clock.wallMs())]),
       takeAnnouncedHosts: () => [],
@@ -226,23 +222,15 @@ export class SingleMemberLog {
    * master does that.
    */
   async beginOrigin(random: Random): Promise<void> {
-    await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(beginRecordsCommand(Buffer.from(random.bytes(8)).toString('hex')));
     await this.flush();
   }
 
   /** Makes every reader of a stream get `gap:true` when it resumes at an earlier offset. */
   async doubtOffsets(): Promise<void> {
-    await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(offsetJumpCommand(fromRepair, 0));
     await this.#propose(streamLossCommand());
     await this.flush();
-  }
-
-  /** Polls, because the log raises its feature level without an event. */
-  async #waitForLevel(level: number): Promise<void> {
-    while (this.#log!.level < level && this.#failure === null)
-      await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));
   }
 
   /** Makes the document the latest revision of the broker's settings, and returns that revision. */
@@ -250,7 +238,6 @@ export class SingleMemberLog {
     const latest = this.#replica.settings.at(-1);
     const differences = findDifferences(this.settings, document);
     if (latest !== undefined && differences.length === 0) return latest;
-    await this.#waitForLevel(featureLevels.settings);
     const added = {
       revision: (latest?.revision ?? 0) + 1,
       atMs: Math.floor(this.#clock.wallMs()),
@@ -265,7 +252,6 @@ export class SingleMemberLog {
 
   /** Removes these messages from their queues. Resolves when the removal is committed and applied. */
   async discard(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
-    const reason = this.#log!.level >= featureLevels.accounts ? 'lost' : null;
     const byQueue = new Map<string, number[]>();
     for (const { position, destination } of messages) {
       const positions = byQueue.get(destination);
@@ -274,7 +260,7 @@ export class SingleMemberLog {
     }
     for (const [queue, positions] of byQueue) {
       for (let from = 0; from < positions.length; from += discardBatchMax) {
-        await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), reason));
+        await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), 'lost'));
       }
     }
     await this.flush();
@@ -282,7 +268,6 @@ export class SingleMemberLog {
 
   /** Counts the messages of lost entries in the accounts of their queues. Resolves when that is applied. */
   async countLost(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
-    if (this.#log!.level < featureLevels.accounts) return;
     for (const { position, destination } of messages) await this.#propose(countLostCommand(position, destination));
     await this.flush();
   }

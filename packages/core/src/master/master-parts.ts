@@ -1,7 +1,6 @@
 // Creates all parts of a mastership, and puts them into the order of a turn (ADR 0064).
 
 import { isStreamByPolicy } from '../model/stream-rules.ts';
-import { EarlyPublications } from '../upgrade/early-publications.ts';
 import { ClientIds } from './declarations/client-ids.ts';
 import { ConsumerRequests } from './declarations/consumer-requests.ts';
 import { DeclarationChanges } from './declarations/declaration-changes.ts';
@@ -53,6 +52,7 @@ import type { MasterEvents, MasterPart } from './master-events.ts';
 import type { MasterPorts } from './master-ports.ts';
 import type { ExpiredCounts } from './queues/expired-counts.ts';
 import type { WorkingPart } from './scheduler.ts';
+import { BranchSender, markHeldMessages } from './branches/branch-sender.ts';
 
 /** The context, and the further parts that `Mastership` or the order of a turn names. */
 interface NamedParts extends MasterContext {
@@ -63,6 +63,7 @@ interface NamedParts extends MasterContext {
   readonly requests: ConsumerRequests;
   readonly clientIds: ClientIds;
   readonly grants: Grants;
+  readonly branchSender: BranchSender;
   readonly queueAdmin: QueueAdmin;
   readonly expiry: Expiry;
   readonly idleBindings: IdleBindingExpiry;
@@ -118,6 +119,7 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
     parts.timekeeping,
     parts.expiry,
     parts.schedules,
+    parts.branchSender,
     parts.aliases,
     // It follows `requests`, so that it sees the consumers that have joined in this turn.
     parts.grants,
@@ -155,6 +157,7 @@ export function createMasterParts(ports: MasterPorts, expired: ExpiredCounts, ga
   const list = listParts(parts);
   const events = eventsFor(list);
   ports.scheduler.setOrder(list.filter((part): part is WorkingPart => part.flush !== undefined));
+  markHeldMessages(context);
   return { ...parts, events };
 }
 
@@ -165,7 +168,7 @@ function createContext(
 ): MasterContext {
   const { state, options, timers, now } = ports;
   const starts = new MastershipStarts(ports);
-  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.sequences.keys(), options));
+  const topicDispatcher = new TopicDispatcher();
   const advisories = new Advisories(ports, topicDispatcher, starts);
   const awaited = new AwaitedNodes(ports);
   const followUps = new FollowUps(ports.scheduler);
@@ -224,7 +227,8 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
   const requests = new ConsumerRequests(context, declared);
   const clientIds = new ClientIds(context);
   const grants = new Grants(context, context.dispatcher, (node, pull) => requests.isJoining(node, pull));
-  const handled = { timekeeping, sendLimits, receiver, declared, requests, clientIds, grants };
+  const branchSender = new BranchSender(context);
+  const handled = { timekeeping, sendLimits, receiver, declared, requests, clientIds, grants, branchSender };
   const handler = new NodeMessageHandler(context, handled);
   const queueAdmin = new QueueAdmin(context);
   const expiry = new Expiry(context);
@@ -238,6 +242,7 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
     requests,
     clientIds,
     grants,
+    branchSender,
     queueAdmin,
     expiry,
     idleBindings: new IdleBindingExpiry(context, timekeeping, expiry, queueAdmin),

@@ -17,8 +17,8 @@ const receivedSeries: SeriesId = { ...peer, link: 'l', opened: 5 };
 class LinkedBench extends Bench {
   readonly series: SeriesId;
 
-  constructor(options: Partial<BrokerOptions> = {}) {
-    super(options);
+  constructor(options: Partial<BrokerOptions> = {}, isOld = false) {
+    super(options, 1, isOld);
     this.enter({ type: 'setIncarnation', after: 0, self: here }, { type: 'openSeries', link: 'l', peer });
     this.series = { ...here, link: 'l', opened: this.applied };
   }
@@ -59,7 +59,7 @@ class LinkedBench extends Bench {
     const route = { path: ['b'], origin: '', to: [], timestampMs: 500 };
     const whole = { destination: '/queue/q', ...newMessage(`m${number}`), ...route, ...message };
     const command = { type: 'takeOver', series: receivedSeries, number, settled: 0, refusal, message: whole } as const;
-    this.log.propose([receiveMessageCommand(command, whole.destination, this.now, true)]);
+    this.log.propose([receiveMessageCommand(command, whole.destination, this.now)]);
     return deliveries(this.rest());
   }
 
@@ -289,10 +289,11 @@ t.test('a noted number that no message has used is free again for the later mess
 });
 
 t.test('what was received before the virtual hosts were separated is not accepted again', async (t) => {
-  const bench = new LinkedBench({ featureLevel: () => 5 });
+  const bench = new LinkedBench({}, true);
   const { links } = bench.broker.replica.state;
   bench.takeOver(1, { destination: '/topic@shop/t', origin: 'b/3', to: [['a', 1]] });
   t.notOk(links.separatesHosts);
+  bench.log.isOld = false;
   bench.log.propose([beginRecordsCommand('x')]);
   const series = seriesInHost(receivedSeries, 'shop');
   bench.enter(
@@ -310,9 +311,7 @@ t.test('what was received before the virtual hosts were separated is not accepte
 
 /** Version 0.4.0 counts for all hosts together, so each host gets every second number. */
 t.test('a host that gets only some numbers of an origin recognises the copies of a broken link', async (t) => {
-  const bench = new LinkedBench({ featureLevel: () => 5 });
-  bench.log.propose([beginRecordsCommand('x')]);
-  bench.rest();
+  const bench = new LinkedBench();
   const { links } = bench.broker.replica.state;
   const countNew = (route: string, from: number, count: number, topic = '/topic@shop/t'): number =>
     Array.from({ length: count }, (_, i) => links.noteSeen(topic, 'b/3', 2 * (from + i), route)).filter(Boolean).length;

@@ -4,7 +4,6 @@ import { commandType } from '../../src/model/commands/format.ts';
 import { defaultBrokerOptions } from '../../src/index.ts';
 import type { MessageAttributes } from '../../src/model/attributes.ts';
 import type { AttachedConsumer, BrokerOptions, MasterMessage, NodeMessage, SettlementGroup } from '../../src/index.ts';
-import { hasFeature } from '../../src/model/features.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
 import type { DispatcherOptions } from '../../src/master/dispatch/dispatcher.ts';
 import { ExpiredCounts } from '../../src/master/queues/expired-counts.ts';
@@ -123,15 +122,15 @@ export class MasterBench {
   mastership: Mastership;
   applied = 0;
 
-  constructor(options: Partial<BrokerOptions> = {}) {
+  constructor(options: Partial<BrokerOptions> = {}, isOld: boolean = false) {
+    this.log.isOld = isOld;
     this.options = { ...defaultBrokerOptions, wallMs: () => this.log.next, ...options };
     this.#commands = new StateCommands(this.state, this.names);
     this.timers = new Timers(this.options.wallMs);
     this.state.accounts.begin(new Map());
     beginStreams(this.state);
     this.state.messages.streams.offsets.origin = 'bench';
-    if (hasFeature(this.options, 'dispatchRanges'))
-      this.state.messages.dispatchRange.messages = this.options.rangeMessages;
+    if (!isOld) this.state.messages.dispatchRange.messages = this.options.rangeMessages;
     this.mastership = this.#newMastership();
     this.apply();
   }
@@ -222,7 +221,6 @@ export function attachedConsumer(
     attributes: null,
     binding: null,
     held,
-    heldInMemory: [],
   };
 }
 

@@ -48,8 +48,8 @@ export class ScriptedBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly branches = null;
   readonly findTemporary = (): undefined => undefined;
-  readonly hasFeature = (): boolean => false;
 
   policyOf(): typeof defaultPolicy {
     return defaultPolicy;

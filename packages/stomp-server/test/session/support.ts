@@ -137,10 +137,10 @@ export class SessionBench {
   readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
   durableChange = (): 'new' | 'none' => 'new';
   needsLiteralName = (): boolean => false;
-  hasFeature = (): boolean => true;
   releaseCopies = (): boolean => false;
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;
+  readonly branches = null;
   findTemporary = (): undefined => undefined;
   readonly sendStatusOf = (): null => null;
 

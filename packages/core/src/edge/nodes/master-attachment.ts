@@ -3,11 +3,11 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import { isAuxiliaryKey, requestedDeclaration } from '../../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../../model/copy-bytes.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
-import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import { overloaded } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { EdgeMessage } from '../../protocol/messages.ts';
+import { withCodeOfText } from '../../upgrade/refusal-texts.ts';
 import { isBoundToHiddenTopic } from '../declarations/bound-queue.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import type { EdgeSessions } from '../sessions/edge-sessions.ts';
@@ -113,7 +113,7 @@ export class MasterAttachment {
       // This `confirm` waits for topic messages in the log, which later messages must not overtake. The later messages
       // are not confirmed yet, so they will be sent again.
       if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
-      // Below feature level 3, the next master does not repeat `publish` and `published`, so they are handled now.
+      // These are handled now, because the next master does not repeat all of them, such as advisories.
       if (message.type === 'publish') topicMessages.publish(message, true);
       else if (message.type === 'published')
         this.#sessions.completePublications(message.number, message.refusal, effects);
@@ -155,9 +155,8 @@ export class MasterAttachment {
 
   /** Tells the master this node's memory pressure. After each attachment, the master assumes that there is none. */
   reportPressure(): void {
-    const { options, outbox, freeze, refusesConsumers } = this.#parts;
-    if (hasFeature(options, 'memoryPressure'))
-      outbox.send({ type: 'pressure', freezesWindows: freeze.isOn, refusesConsumers });
+    const { outbox, freeze, refusesConsumers } = this.#parts;
+    outbox.send({ type: 'pressure', freezesWindows: freeze.isOn, refusesConsumers });
   }
 
   /** The number of the last command that the log has completed of this node's sequence. */
@@ -200,7 +199,7 @@ export class MasterAttachment {
 
   /** `owned`: the message's bytes are already a copy. */
   #handleDue(message: EdgeMessage, owned: boolean, effects: BrokerEffect[]): void {
-    const { state, consumers, localCopies } = this.#parts;
+    const { consumers, localCopies } = this.#parts;
     switch (message.type) {
       case 'stale':
         return this.setEpoch(0, effects);
@@ -217,13 +216,8 @@ export class MasterAttachment {
         this.#parts.turnBudget.spend(message.consumers.length);
         if (this.isAccepted) this.#deliver(message, effects);
         return;
-      case 'deliverFromMemory':
-        if (this.isAccepted) consumers.deliverFromMemory(message, effects);
-        return;
       case 'accepted':
         if (this.isAccepted) this.#parts.sequence.handleAccepted(message.number, effects);
-        return;
-      case 'memory':
         return;
       case 'publish':
         return this.#parts.topicMessages.publish(message, owned);
@@ -236,10 +230,7 @@ export class MasterAttachment {
       case 'interested':
         return answer(this.#parts.topicRequests.take(message.topic), null, effects);
       case 'unbound':
-        return answer(this.#parts.unbindings.take(message.number), message.refusal, effects);
-      case 'queueHasVolatileMessages':
-        state.messages.newlyNonEmpty?.add(message.queue);
-        return;
+        return answer(this.#parts.unbindings.take(message.number), withCodeOfText(message.refusal), effects);
       case 'synced':
         return localCopies.handleSynced(message.number, effects);
       case 'revoked':
@@ -251,6 +242,7 @@ export class MasterAttachment {
       case 'contested':
         return consumers.handleContested(message.consumer, effects);
       case 'subscribed':
+        return this.#handleConsumerAnswer({ ...message, refusal: withCodeOfText(message.refusal) }, effects);
       case 'unsubscribed':
         this.#handleConsumerAnswer(message, effects);
     }

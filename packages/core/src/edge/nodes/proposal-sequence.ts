@@ -18,7 +18,7 @@ import type { PendingPublication, PublishRequest } from '../topics/pending-publi
 import type { PendingSettlements } from '../queues/queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from '../sessions/edge-session.ts';
 import type { Sent, TopicPublication } from '../sessions/send-routing.ts';
-import { hasFeature } from '../../model/features.ts';
+import type { BranchOrder } from '../../model/branches.ts';
 
 /** Maximum size of the other fields of a message command: version, types and six numbers. */
 const messageHeadBytesMax = 64;
@@ -72,6 +72,7 @@ interface CommitProposal {
   readonly groups: readonly PendingSettlements[];
   /** Published if the transaction is accepted. */
   readonly topicSends: readonly PendingTopicSend[];
+  readonly branch: BranchOrder | undefined;
 }
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
@@ -183,12 +184,13 @@ export class ProposalSequence {
     sends: readonly Sent[],
     groups: readonly PendingSettlements[],
     toTopics: readonly TopicPublication[],
+    branch?: BranchOrder,
   ): void {
     const topicSends = this.copyTopicSends(session, toTopics);
     const parts = sends.map(({ destination, message }) =>
       this.#encode(commandType.transactionPart, session, destination, message),
     );
-    this.#propose({ type: 'commit', number: ++this.#lastNumber, session, parts, groups, topicSends });
+    this.#propose({ type: 'commit', number: ++this.#lastNumber, session, parts, groups, topicSends, branch });
   }
 
   /**
@@ -289,8 +291,7 @@ export class ProposalSequence {
    * RECEIPT, because the previous master has accepted them (`EarlySend`), the new master must accept them too.
    */
   #reportSessions(from: number, publications: readonly PendingPublication[]): void {
-    const { options, outbox } = this.#context;
-    if (!hasFeature(options, 'gapReports')) return;
+    const { outbox } = this.#context;
     const sessions = new Set<EdgeSession | null>(publications.map(({ request }) => request.session));
     for (let i = 0; i < this.size; i++) {
       const proposal = this.#inFlight.at(i)!;
@@ -299,7 +300,7 @@ export class ProposalSequence {
     for (const session of sessions) {
       if (session === null) continue;
       if (session.continuity === 'gap') outbox.send({ type: 'refusedSession', session: session.key });
-      if (session.lastReceipted >= from && hasFeature(options, 'receiptedSends'))
+      if (session.lastReceipted >= from)
         outbox.send({ type: 'receipted', session: session.key, number: session.lastReceipted });
     }
   }
@@ -319,9 +320,10 @@ export class ProposalSequence {
     } else {
       const { key: session, client: sender } = proposal.session;
       const commands = proposal.parts.map(({ bytes }) => bytes);
-      const { groups } = proposal;
+      const { groups, branch } = proposal;
       const first = number - commands.length;
-      outbox.send({ type: 'commit', number: first, session, sender, lastCompleted, commands, groups });
+      const commit = { type: 'commit', number: first, session, sender, lastCompleted, commands, groups } as const;
+      outbox.send(branch === undefined ? commit : { ...commit, branch });
     }
   }
 
@@ -360,7 +362,7 @@ export class ProposalSequence {
     const { terms, timestampMs } = this.#runOf(session, destination);
     const { name, timeToLiveMs } = terms;
     let attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
-    if (attributes?.key?.action === 'remove' && hasFeature(this.#context.options, 'removalIds'))
+    if (attributes?.key?.action === 'remove')
       attributes = { ...attributes, key: { ...attributes.key, alwaysLeavesId: true } };
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;

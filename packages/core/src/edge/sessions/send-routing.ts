@@ -1,7 +1,6 @@
 import { isScheduleCommandTopic, isTopic } from '@lockstep/kernel';
 
 import { retainsMessages } from '../../model/destination-policy.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { NewMessage } from '../../model/requests.ts';
 import { isScheduleMessage } from '../../schedule/schedule.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
@@ -30,7 +29,7 @@ export function isStoredTopic({ state, options }: RoutingContext, topic: string,
     state.declarations.matching(topic).size > 0 ||
     state.links.needsStored(topic, message.attributes?.persistence !== 'no') ||
     // The master makes the topic's stream when the message arrives.
-    (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)) && hasFeature(options, 'streams'));
+    (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)));
   // A message for `scheduleCommandTopic` may be a command that deletes schedules, so the master must see it before it
   // is stored.
   return isStored && !isScheduleCommandTopic(topic);
@@ -53,10 +52,11 @@ function findLastForwardable(sends: readonly Sent[], context: RoutingContext): n
   );
 }
 
-/** Splits messages into those for the log, in order, and those for topics. */
+/** Splits messages into those for the log, in order, and those for topics. `logsAll`: the log gets each of these too. */
 export function splitSends(
   sends: readonly Sent[],
   context: RoutingContext,
+  logsAll: boolean = false,
 ): { readonly toLog: readonly Sent[]; readonly toTopics: readonly TopicPublication[] } {
   const toLog: Sent[] = [];
   const toTopics: TopicPublication[] = [];
@@ -72,8 +72,8 @@ export function splitSends(
         toLog.push({ destination, message });
         continue;
       }
-      const stored =
-        isStoredTopic(context, destination, message) || (i < lastForwardable && !isScheduleCommandTopic(destination));
+      const mustLog = logsAll || (i < lastForwardable && !isScheduleCommandTopic(destination));
+      const stored = mustLog || isStoredTopic(context, destination, message);
       toTopics.push({ destination, message, part: stored ? toLog.length : null });
       if (stored) toLog.push({ destination, message });
     }

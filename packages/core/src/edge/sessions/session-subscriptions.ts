@@ -29,7 +29,6 @@ import type { TopicSubscription } from '../topics/topic-subscription.ts';
 import { expandQueues } from '../queues/multi-queue-subscriptions.ts';
 import { keepDeliveries } from '../queues/keep-deliveries.ts';
 import type { PullSources } from '../queues/pulls.ts';
-import { hasFeature } from '../../model/features.ts';
 
 /** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
 export type SessionSubscription =
@@ -158,7 +157,7 @@ export class SessionSubscriptions {
     const sources = this.#parts.readers.sourcesOf(request);
     if (sources !== null) return this.#read(session, request, sources);
     const stream = parts.length > 1 ? queues.find((queue) => this.#parts.readers.isStream(queue)) : undefined;
-    if (stream !== undefined) return streamRefusal(stream, 'a stream needs a subscription of its own');
+    if (stream !== undefined) return streamRefusal('unsupported', stream, 'a stream needs a subscription of its own');
     const refusal = this.#declare(session, request);
     if (refusal !== null) return refusal;
     const bound = boundQueueOf(request, session);
@@ -181,14 +180,15 @@ export class SessionSubscriptions {
   }
 
   #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): Refusal | null {
-    if (request.refusalAsReader !== undefined) return streamRefusal(sources[0]!, request.refusalAsReader);
+    if (request.refusalAsReader !== undefined)
+      return streamRefusal('unsupported', sources[0]!, request.refusalAsReader);
     // The name of a subscription's queue joins the name that the client gave and the topic. Two different pairs of name
     // and topic can give the same queue.
     const topic = request.options?.durableName
       ? this.#parts.state.declarations.bindingOf(sources[0]!)?.topic
       : undefined;
     if (topic !== undefined && topic !== request.destination)
-      return streamRefusal(sources[0]!, 'it is the stream of another topic: use another x-queue-name');
+      return streamRefusal('in-use', sources[0]!, 'it is the stream of another topic: use another x-queue-name');
     const owner = request.options?.owner;
     if (owner !== undefined && request.stream !== undefined) this.#registerOwner(session, sources[0]!, owner);
     this.of(session).set(request.subscription, this.#parts.readers.subscribe(session, request, sources));
@@ -225,8 +225,7 @@ export class SessionSubscriptions {
 
   /**
    * Stores how the session declares the queue. The first declaration applies to its later subscriptions too. An
-   * undeclared queue that has messages stays an ordinary queue. This node checks that itself, because a master of an
-   * earlier version may not know declarations.
+   * undeclared queue that has messages stays an ordinary queue.
    */
   #declare(session: EdgeSession, { destination, options }: SessionSubscribeRequest): Refusal | null {
     const declares = options?.declares;
@@ -275,8 +274,7 @@ export class SessionSubscriptions {
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
     const isVoid = onlyIfNew ? exists : session.lastSubscribe === 'refused';
     if (isVoid || session.acceptance !== 'accepting' || declarations.isLockedFor(session.owner, queue)) return;
-    if (hasFeature(this.#parts.options, 'collectorsAndExpiry'))
-      this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
+    this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
   }
 
   /** Has the master store a declaration, by a subscription that ends as soon as the master has answered. */
@@ -338,7 +336,6 @@ export class SessionSubscriptions {
     session: EdgeSession,
     { subscription: number, withdrawn, isUnseen }: Extract<Request, { type: 'drain' }>,
   ): void {
-    if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;
     const subscription = this.of(session).get(number);
     this.#parts.pulls.remove(subscription?.pulls ?? null);
     if (isUnseen && (subscription?.kind === 'queue' || subscription?.kind === 'multi-queue'))

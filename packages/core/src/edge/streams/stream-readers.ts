@@ -15,8 +15,7 @@ import { isComposite, splitComposite } from '../../model/destinations/composite.
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
-import { hasFeature } from '../../model/features.ts';
-import { streamRefusal, streamsUnavailable } from '../../model/refusals.ts';
+import { streamRefusal } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { StreamReading, SubscriberDetails, SubscriptionDetails } from '../../model/status.ts';
 import type { BrokerOptions } from '../../model/options.ts';
@@ -281,9 +280,9 @@ export class StreamReaders implements StreamWatcher {
       const number = ports.sequence.settle([], [], false);
       while ((ports.state.sequences.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
     }
-    while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
+    while (!ports.state.messages.streams.isEnabled) yield 'wait';
     const refusal = isBoundToHiddenTopic(ports, session, request.destination)
-      ? streamRefusal(request.destination, 'it is bound to a topic that the user may not read')
+      ? streamRefusal('forbidden', request.destination, 'it is bound to a topic that the user may not read')
       : this.#refusalOf(cursor);
     if (refusal !== null) {
       this.remove(subscription);
@@ -307,20 +306,21 @@ export class StreamReaders implements StreamWatcher {
     options = this.#ports.options,
     isDeclared = (queue: string): boolean => this.#ports.state.messages.streams.isDeclared(queue),
   ): Refusal | null {
-    const { state } = this.#ports;
-    if (!state.messages.streams.isEnabled) return streamsUnavailable(sources[0]!);
     for (const source of sources) {
       if (isTopic(source)) {
         const pattern = hasWildcard(source) ? DestinationPattern.parse(source) : undefined;
         const isRetained =
           retainsMessages(options.policyOf(source)) || options.retainedTopics().some((one) => pattern?.overlaps(one));
         if (!isRetained || !isNamedTopic(source) || isAdvisoryTopic(source))
-          return streamRefusal(source, 'the topic retains nothing: x-stream-offset needs retainFor in its policy');
+          return streamRefusal(
+            'not-found',
+            source,
+            'the topic retains nothing: x-stream-offset needs retainFor in its policy',
+          );
       } else if (isDurableQueue(source) && !isDeclared(source))
-        return streamRefusal(source, 'a durable subscription has no offsets: leave out x-stream-offset');
-      // Released clients recognise the next refusal by the words "is no stream".
+        return streamRefusal('unsupported', source, 'a durable subscription has no offsets: leave out x-stream-offset');
       else if (!isDeclared(source))
-        return streamRefusal(source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
+        return streamRefusal('not-found', source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
     }
     return null;
   }
