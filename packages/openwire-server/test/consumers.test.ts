@@ -1,9 +1,9 @@
 import t from 'tap';
 
-import { ackTypes, transactionOperations } from '../src/codec/layouts.ts';
+import { transactionOperations } from '../src/codec/layouts.ts';
 import { TranslationBench } from './bench.ts';
-import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
-import type { Draft } from '../src/codec/layouts.ts';
+import { firstConsumer, jmsMessage } from './commands.ts';
+import { ack, consumerInfo, consuming } from './consuming.ts';
 
 const waits = { commandId: 5, responseRequired: true };
 const reconnected = { isFaultTolerant: true, isReconnect: true };
@@ -11,28 +11,6 @@ const transactionId = { kind: 'LocalTransactionId', value: 1 } as const;
 const begin = { kind: 'TransactionInfo', transactionId, operation: transactionOperations.begin } as const;
 const commit = { ...begin, ...waits, operation: transactionOperations.commit };
 const rolledBack = 'ExceptionResponse javax.jms.TransactionRolledBackException';
-
-function consumerInfo(prefetch: number): Draft<'ConsumerInfo'> {
-  return { kind: 'ConsumerInfo', ...waits, consumerId: firstConsumer, destination: ordersQueue, prefetch };
-}
-
-async function consuming(
-  prefetch: number,
-  ...more: Parameters<typeof TranslationBench.loggedIn>
-): Promise<TranslationBench> {
-  const bench = await TranslationBench.loggedIn(...more);
-  bench.client(consumerInfo(prefetch));
-  await bench.frames();
-  bench.answer();
-  bench.commands();
-  return bench;
-}
-
-/** Acknowledges the range from the first to the last of these ids. */
-function ack(type: keyof typeof ackTypes, ids: readonly Draft<'MessageId'>[]): Draft<'MessageAck'> {
-  const range = { firstMessageId: ids[0]!, lastMessageId: ids.at(-1)!, messageCount: ids.length };
-  return { kind: 'MessageAck', consumerId: firstConsumer, ackType: ackTypes[type], ...range };
-}
 
 function settlements(bench: TranslationBench): Promise<string[]> {
   return bench.frames('message-id', 'action', 'transaction', 'drain', 'lockstep-last-seen', 'lockstep-pull');
