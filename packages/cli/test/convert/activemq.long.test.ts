@@ -106,7 +106,7 @@ t.test('OpenWire connectors become listeners, and the report names what JMS clie
   ]);
   t.match(document['links'], [{ name: 'old', uri: 'tcp://activemq.example:61700' }], 'the link speaks STOMP');
   t.match(report, 'The listener `openwires: 0.0.0.0:61617`. It is a comment');
-  t.match(report, '- XA transactions');
+  t.match(report, '- Blob messages');
   t.match(report, 'convert with --no-link');
   t.match(report, 'jms.redeliveryPolicy.maximumRedeliveries=4&jms.redeliveryPolicy.redeliveryDelay=5000`');
 });

@@ -5,7 +5,7 @@ import type { Report } from '../report.ts';
 import type { Bean } from './beans.ts';
 
 const MISSING = [
-  'XA transactions, blob messages, and advisories as Java objects.',
+  'Blob messages, and advisories as Java objects.',
   "ActiveMQ's clients for C++ and .NET, network connectors of other brokers, and `vm://`.",
   'Updates of the list of brokers (`updateClusterClients`). Name all nodes in the `failover:` URI.',
   'Prefetch sizes in a `policyEntry`. Set `jms.prefetchPolicy.all` in the URI.',
