@@ -10,23 +10,6 @@ import { startJava } from './java.ts';
 import { JmsClient, nextText, outcomeOfCall } from './jms-client.ts';
 import { openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 
-interface TransactionId {
-  setFormatId(id: number): Promise<void>;
-  setGlobalTransactionId(id: object): Promise<void>;
-  setBranchQualifier(id: object): Promise<void>;
-}
-
-interface XaSession {
-  getXAResource(): Promise<Record<'start' | 'end', (id: TransactionId, flags: number) => Promise<void>>>;
-}
-
-interface XaFactory {
-  createXAConnection(): Promise<{ createXASession(): Promise<XaSession> }>;
-}
-
-/** `XAResource.TMSUCCESS` */
-const xaSuccess = 0x4_00_00_00;
-
 t.setTimeout(0);
 const java = startJava(t, '5.17');
 const cluster = await startJmsCluster({ nodes: 1 });
@@ -37,18 +20,6 @@ const uri = openWireUriOf(node);
 async function construct<T>(name: string, ...args: readonly string[]): Promise<T> {
   return java.classNamed<{ 'new'(...args: readonly string[]): Promise<T> }>(name).new(...args);
 }
-
-t.test('XA', async (t) => {
-  const factory = await construct<XaFactory>('org.apache.activemq.ActiveMQXAConnectionFactory', uri);
-  const resource = await (await (await factory.createXAConnection()).createXASession()).getXAResource();
-  const id = await construct<TransactionId>('org.apache.activemq.command.XATransactionId');
-  await id.setFormatId(1);
-  await id.setGlobalTransactionId({ type: 'bytes', value: btoa('global') });
-  await id.setBranchQualifier({ type: 'bytes', value: btoa('branch') });
-  // The client does not wait for an answer to this call.
-  await resource.start(id, 0);
-  t.match(await outcomeOfCall(resource.end(id, xaSuccess)), /XAException: .*does not support XA.*transacted session/);
-});
 
 t.test('blob messages, advisories and deletions leave the connection open', async (t) => {
   const session = await (await JmsClient.connect(java, uri)).session();

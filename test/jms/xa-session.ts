@@ -151,7 +151,7 @@ export class ServerSessions {
     });
   }
 
-  /** Resolves with the messages that the session has passed to its listener. The client leaves out duplicates. */
+  /** Resolves with the messages that the session has passed to its listener. */
   async run({ session }: XaSession): Promise<readonly JavaMessage[]> {
     this.#delivered = [];
     await session.jms.run();

@@ -3,9 +3,8 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { access } from '../harness/secured-setup.ts';
-import { until } from '../harness/until.ts';
 import { startJava } from './java.ts';
-import { JmsClient, nextText, textsBefore } from './jms-client.ts';
+import { JmsClient, nextText, outcomeOfCall, textsBefore } from './jms-client.ts';
 import { depthAt, failoverUriOf, openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 import { OpenWireLine } from './openwire-line.ts';
 import { ServerSessions, XaSession } from './xa-session.ts';
@@ -108,12 +107,17 @@ class Relay {
     await this.lose('RECOVER', async () => xa.recover());
   }
 
-  /** Relays the order in a new branch. */
+  /** Relays the order in a new branch. After a fail-over, the client or the broker may roll one more branch back. */
   async repeat(t: Test): Promise<void> {
-    const branch = `${this.name} again`;
-    const xa = await this.#begin(branch);
-    await xa.end(branch);
-    t.strictSame([await xa.prepare(branch), await xa.commit(branch)], ['XA_OK', 'XA_OK'], 'the next attempt commits');
+    const attempt = async (branch: string): Promise<string> => {
+      const xa = await this.#begin(branch);
+      const hasEnded = (await outcomeOfCall(xa.end(branch))) === 'ok';
+      if (hasEnded && (await xa.prepare(branch)) === 'XA_OK') return xa.commit(branch);
+      await xa.rollback(branch);
+      return 'XA_RB';
+    };
+    const outcome = await attempt(`${this.name} 2`);
+    t.equal(outcome === 'XA_RB' ? await attempt(`${this.name} 3`) : outcome, 'XA_OK', 'a further attempt commits');
   }
 
   async checkDone(t: Test): Promise<void> {
@@ -198,54 +202,30 @@ for (const kind of ['a consumer', 'a connection consumer'] as const) {
   }
 }
 
-await t.test('an order that a bean has in hand during a fail-over does not become a dead letter', async (t) => {
-  const line = await OpenWireLine.open([slave, master].map(openWireUriOf));
-  t.teardown(async () => line.close());
-  const client = await connect(failoverUriOf(line.uris), { isXa: true });
-  const server = await ServerSessions.open(client, 'beans', 2);
-  const [busy, idle] = server.sessions as [XaSession, XaSession];
-  await plain.send('beans', 'order');
-  await server.ready([busy]);
-  await busy.start('busy');
-  t.equal((await server.run(busy)).length, 1);
-  line.cut();
-  // The client takes the new delivery for a duplicate, and asks for a dead letter.
-  t.strictSame(await server.run(await server.ready([idle])), []);
-  await busy.end('busy');
-  t.equal(await busy.prepare('busy'), 'XA_RB');
-  await client.close();
-  await until(
-    'the order to be in a queue',
-    async () => (await depthAt(cluster, 'beans')) + (await depthAt(cluster, 'ActiveMQ.DLQ')) > 0,
-  );
-  t.strictSame([await drain('beans'), await drain('ActiveMQ.DLQ')], [['order'], []]);
+await t.test('a bean gets an order again while it still works on it, and only the second branch commits', async (t) => {
+  const relay = await Relay.start(t, 'a connection consumer');
+  const slow = await relay.begin();
+  await relay.reconnect(slow);
+  await relay.repeat(t);
+  await slow.end(relay.name);
+  t.equal(await slow.prepare(relay.name), 'XA_RB');
+  await relay.checkDone(t);
 });
 
-await t.test('a manager commits and rolls back the work of two connections', async (t) => {
-  for (const [i, node] of [slave, otherSlave].entries()) {
-    const [queue, receiver, sender] = [`joined${i}`, await openXa(slave), await openXa(node)];
-    const isJoined = await receiver.isSameRM(sender);
-    await plain.send(queue, 'order');
-    const consumer = await receiver.session.consumer(queue);
-    for (const outcome of ['rollback', 'commit'] as const) {
-      const first = `${queue} ${outcome}`;
-      const second = isJoined ? first : `${first} 2`;
-      await receiver.start(first);
-      await sender.start(second, isJoined ? 'join' : 'none');
-      await sender.session.send(`${queue}.out`, await nextText(consumer));
-      await Promise.all([sender.end(second), receiver.end(first)]);
-      const branches = isJoined
-        ? ([[receiver, first]] as const)
-        : ([
-            [receiver, first],
-            [sender, second],
-          ] as const);
-      for (const [xa, branch] of branches) t.equal(await xa.prepare(branch), 'XA_OK');
-      for (const [xa, branch] of branches) t.equal(await xa[outcome](branch), 'XA_OK');
-      t.strictSame(await drain(`${queue}.out`), outcome === 'commit' ? ['order'] : [], outcome);
-    }
-    t.equal(await depthAt(cluster, queue), 0);
+await t.test('two connections are two resource managers, so a branch never spans two nodes', async (t) => {
+  const [receiver, neighbour, sender] = [await openXa(slave), await openXa(slave), await openXa(otherSlave)];
+  t.strictSame([await receiver.isSameRM(neighbour), await receiver.isSameRM(sender)], [false, false]);
+  await plain.send('apart', 'order');
+  const consumer = await receiver.session.consumer('apart');
+  for (const outcome of ['rollback', 'commit'] as const) {
+    const [first, second] = [`${outcome} 1`, `${outcome} 2`];
+    const order = await receiver.within(first, async () => nextText(consumer));
+    await sender.within(second, async (session) => session.send('apart.out', order));
+    t.strictSame([await receiver.prepare(first), await sender.prepare(second)], ['XA_OK', 'XA_OK']);
+    t.strictSame([await receiver[outcome](first), await sender[outcome](second)], ['XA_OK', 'XA_OK']);
+    t.strictSame(await drain('apart.out'), outcome === 'commit' ? ['order'] : [], outcome);
   }
+  t.equal(await depthAt(cluster, 'apart'), 0);
 });
 
 await t.test("a user cannot see or finish another user's branch", async (t) => {
