@@ -21,6 +21,12 @@ export interface Surroundings {
   readonly uris: readonly string[];
 }
 
+/** What an application makes of an order. Only the bean can leave something out. */
+export interface Results {
+  readonly rows: boolean;
+  readonly invoices: boolean;
+}
+
 /** A JVM that can be killed, and started again with the same files. */
 export class Application {
   readonly #directory: string;
@@ -100,8 +106,7 @@ function tomeeXml({ databaseUrl, uris }: Surroundings): string {
 </tomee>`;
 }
 
-/** Without `books`, the bean makes no row, and the broker is the only resource of its transaction. */
-export function startTomee(surroundings: Surroundings, { books }: { readonly books: boolean }): Application {
+export function startTomee(surroundings: Surroundings, { rows, invoices }: Results): Application {
   const { directory } = surroundings;
   const home = join(project, 'target/tomee', readdirSync(join(project, 'target/tomee'))[0]!);
   cpSync(join(home, 'conf'), join(directory, 'conf'), { recursive: true });
@@ -115,7 +120,7 @@ export function startTomee(surroundings: Surroundings, { books }: { readonly boo
   return new Application(directory, [
     ...['java.lang', 'java.io', 'java.util'].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
     ...[`-Dcatalina.home=${home}`, `-Dcatalina.base=${directory}`, `-Djava.io.tmpdir=${join(directory, 'temp')}`],
-    `-Dbooks=${books}`,
+    ...[`-Drows=${rows}`, `-Dinvoices=${invoices}`],
     `--class-path=${['bootstrap.jar', 'tomcat-juli.jar'].map((jar) => join(home, 'bin', jar)).join(delimiter)}`,
     'org.apache.catalina.startup.Bootstrap',
   ]);

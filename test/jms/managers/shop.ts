@@ -14,27 +14,38 @@ import { Database } from './database.ts';
 import type { ProcessCluster } from '../../harness/process-cluster.ts';
 import type { JmsSession } from '../jms-client.ts';
 import type { Step } from '../openwire-line.ts';
-import type { Application, Surroundings } from './applications.ts';
+import type { Application, Results, Surroundings } from './applications.ts';
 
 export type Victim = 'the connections' | 'the master' | 'the application';
 
-/** The steps of a transaction that receives and sends, up to the manager's decision. */
-const workSteps = ['BEGIN', 'SEND', 'ACK', 'END', 'the answer to END'] as const;
+const endSteps = ['ACK', 'END', 'the answer to END'] as const;
+
+/** The steps of a transaction that receives and sends. */
 export const twoPhaseSteps: readonly Step[] = [
-  ...workSteps,
+  ...(['BEGIN', 'SEND', ...endSteps] as const),
   ...(['PREPARE', 'the answer to PREPARE', 'COMMIT', 'the answer to COMMIT'] as const),
   ...(['ROLLBACK', 'the answer to ROLLBACK'] as const),
 ];
-export const onePhaseSteps: readonly Step[] = [...workSteps, 'COMMIT_ONE_PHASE', 'the answer to COMMIT_ONE_PHASE'];
+
+/** The steps of a transaction that only receives. */
+export const onePhaseSteps: readonly Step[] = [
+  'BEGIN',
+  ...endSteps,
+  'COMMIT_ONE_PHASE',
+  'the answer to COMMIT_ONE_PHASE',
+];
 
 export interface ShopOptions {
   readonly hasFailover: boolean;
-  readonly start: (surroundings: Surroundings) => Application;
+  readonly start: (surroundings: Surroundings, results: Results) => Application;
+  /** Default: both. */
+  readonly results?: Results;
   /** Default: three new nodes. The shop stops it. */
   readonly cluster?: ProcessCluster;
 }
 
 interface ShopParts {
+  readonly results: Results;
   readonly cluster: ProcessCluster;
   readonly database: Database;
   readonly line: OpenWireLine;
@@ -56,6 +67,7 @@ export class Shop {
   static async open(t: Test, options: ShopOptions): Promise<Shop> {
     const cluster = options.cluster ?? (await startJmsCluster({ nodes: 3 }));
     t.teardown(async () => cluster.stop(!t.passing()));
+    const { results = { rows: true, invoices: true } } = options;
     const database = await Database.start();
     t.teardown(async () => database.stop());
     const line = await OpenWireLine.open(cluster.nodes.map(openWireUriOf));
@@ -63,13 +75,13 @@ export class Shop {
     const directory = join(cluster.directory, 'application');
     mkdirSync(directory);
     const uris = options.hasFailover ? [`failover:(${line.uris.join(',')})`] : line.uris;
-    const application = options.start({ directory, databaseUrl: database.url, uris });
+    const application = options.start({ directory, databaseUrl: database.url, uris }, results);
     t.teardown(async () => application.kill());
     const [java, uri] = [startJava(t, '6'), failoverUriOf(cluster.nodes.map(openWireUriOf))];
     const session = await (await JmsClient.connect(java, uri)).session();
     const recovery = await XaSession.open(await JmsClient.connect(java, uri, { isXa: true }));
     t.comment(directory);
-    return new Shop({ cluster, database, line, application, session, recovery });
+    return new Shop({ results, cluster, database, line, application, session, recovery });
   }
 
   /** The application fails once at a name that begins with `difficult`, and always at one with `hopeless`. */
@@ -121,16 +133,19 @@ export class Shop {
     return [...texts].sort();
   }
 
-  /** Checks the orders since the last call. */
-  async check(t: Test, what: string, { hasRows = true }: { readonly hasRows?: boolean } = {}): Promise<void> {
+  /** Checks the orders since the last call, and resolves with those that the application should have processed. */
+  async check(t: Test, what: string): Promise<readonly string[]> {
     await this.settle();
+    const { database, results } = this.parts;
     const orders = this.#orders.splice(0).sort();
-    const [hopeless, good] = [true, false].map((is) => orders.filter((name) => name.startsWith('hopeless') === is));
-    const rows = await this.parts.database.query('with gone as (delete from orders returning name) table gone');
+    const hopeless = orders.filter((name) => name.startsWith('hopeless'));
+    const good = orders.filter((name) => !hopeless.includes(name));
+    const rows = await database.query('with gone as (delete from orders returning name) table gone');
     t.strictSame(
       { rows: [...rows].sort(), invoices: await this.drain('invoices'), deadLetters: await this.drain('ActiveMQ.DLQ') },
-      { rows: hasRows ? good : [], invoices: good, deadLetters: hopeless },
+      { rows: results.rows ? good : [], invoices: results.invoices ? good : [], deadLetters: hopeless },
       what,
     );
+    return good;
   }
 }

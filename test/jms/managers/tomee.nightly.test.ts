@@ -25,51 +25,61 @@ async function startAtLevel10(t: Test): Promise<ProcessCluster> {
   return cluster;
 }
 
-async function play(
-  t: Test,
-  shop: Shop,
-  steps: readonly Step[],
-  victims: readonly Victim[],
-  hasRows: boolean,
-): Promise<void> {
+async function play(t: Test, shop: Shop, steps: readonly Step[], victims: readonly Victim[]): Promise<void> {
+  const check = async (what: string): Promise<void> => {
+    const orders = await shop.check(t, what);
+    const { output } = shop.parts.application;
+    t.strictSame(
+      orders.filter((order) => !output.includes(`processed ${order}`)),
+      [],
+      'the bean has had each order',
+    );
+  };
   // This is more than the bean's prefetch.
   await shop.order('order', 150);
-  await shop.check(t, 'without failures', { hasRows });
+  await check('without failures');
   for (const name of ['difficult', 'hopeless', 'order']) await shop.order(name, 5);
-  await shop.check(t, 'with a failing bean', { hasRows });
+  await check('with a failing bean');
   for (const victim of victims) {
     for (const step of steps) {
       await shop.killAt(step, victim);
-      await shop.check(t, `a kill of ${victim} at ${step}`, { hasRows });
+      await check(`a kill of ${victim} at ${step}`);
     }
   }
 }
 
-// By default, TomEE has no transaction log. It can finish a prepared branch only while it runs, and with `failover:`.
-await t.test('a bean with a database commits in two phases', async (t) => {
-  const shop = await Shop.open(t, { hasFailover: true, start: (all) => startTomee(all, { books: true }) });
-  await play(t, shop, twoPhaseSteps, ['the connections', 'the master'], true);
+const [onlyInvoices, onlyReceiving] = [
+  { rows: false, invoices: true },
+  { rows: false, invoices: false },
+];
+
+// By default, TomEE has no transaction log, so it can finish a prepared branch only while it runs.
+await t.test('a bean with a database', async (t) => {
+  const shop = await Shop.open(t, { hasFailover: true, start: startTomee });
+  await play(t, shop, twoPhaseSteps, ['the connections', 'the master']);
 });
 
-for (const hasFailover of [true, false]) {
-  await t.test(`a bean without a database, ${hasFailover ? 'with' : 'without'} \`failover:\``, async (t) => {
-    const shop = await Shop.open(t, { hasFailover, start: (all) => startTomee(all, { books: false }) });
-    await play(t, shop, onePhaseSteps, ['the connections', 'the master', 'the application'], false);
-  });
-}
-
-await t.test('at level 10, a bean without a database works', async (t) => {
-  const cluster = await startAtLevel10(t);
-  const shop = await Shop.open(t, { cluster, hasFailover: true, start: (all) => startTomee(all, { books: false }) });
-  await play(t, shop, onePhaseSteps, ['the connections', 'the master'], false);
+await t.test('a bean that sends, without `failover:`', async (t) => {
+  const shop = await Shop.open(t, { hasFailover: false, start: startTomee, results: onlyInvoices });
+  await play(t, shop, twoPhaseSteps, ['the connections']);
 });
 
-await t.test('at level 10, a bean with a database loses no order', async (t) => {
+await t.test('a bean that only receives, without `failover:`', async (t) => {
+  const shop = await Shop.open(t, { hasFailover: false, start: startTomee, results: onlyReceiving });
+  await play(t, shop, onePhaseSteps, ['the connections', 'the application']);
+});
+
+await t.test('at level 10, a bean that only receives', async (t) => {
   const cluster = await startAtLevel10(t);
-  const shop = await Shop.open(t, { cluster, hasFailover: true, start: (all) => startTomee(all, { books: true }) });
+  const shop = await Shop.open(t, { cluster, hasFailover: true, start: startTomee, results: onlyReceiving });
+  await play(t, shop, onePhaseSteps, ['the connections', 'the master']);
+});
+
+await t.test('at level 10, a bean that needs two phases loses no order', async (t) => {
+  const cluster = await startAtLevel10(t);
+  const shop = await Shop.open(t, { cluster, hasFailover: true, start: startTomee, results: onlyInvoices });
   await shop.order('order', 20);
   await shop.settle();
   t.equal((await shop.drain('ActiveMQ.DLQ')).length, 20, 'each order is a dead letter');
   t.strictSame(await shop.drain('invoices'), []);
-  t.strictSame(await shop.parts.database.query('table orders'), []);
 });

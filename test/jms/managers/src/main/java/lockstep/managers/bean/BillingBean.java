@@ -16,7 +16,7 @@ import java.sql.SQLException;
 import javax.sql.DataSource;
 import lockstep.managers.Orders;
 
-/** Turns each order into an invoice, and with the system property "books" also into a row. */
+/** Prints each order. The system properties "rows" and "invoices" let it make those too. */
 @MessageDriven(
     activationConfig = {
       @ActivationConfigProperty(propertyName = "destination", propertyValue = "orders"),
@@ -30,19 +30,32 @@ public class BillingBean implements MessageListener {
 
   @Override
   public void onMessage(Message message) {
-    try (Connection connection = broker.createConnection()) {
+    try {
       String order = ((TextMessage) message).getText();
-      if (Boolean.getBoolean("books")) {
-        try (var table = database.getConnection()) {
-          Orders.book(table, order);
-        }
+      if (Boolean.getBoolean("rows")) {
+        book(order);
       }
+      if (Boolean.getBoolean("invoices")) {
+        sendInvoice(order);
+      }
+      Orders.check(order);
+      System.out.println("processed " + order);
+    } catch (JMSException | SQLException failure) {
+      throw new EJBException(failure);
+    }
+  }
+
+  private void book(String order) throws SQLException {
+    try (var table = database.getConnection()) {
+      Orders.book(table, order);
+    }
+  }
+
+  private void sendInvoice(String order) throws JMSException {
+    try (Connection connection = broker.createConnection()) {
       Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
       MessageProducer invoices = session.createProducer(session.createQueue("invoices"));
       invoices.send(session.createTextMessage(order));
-      Orders.check(order);
-    } catch (JMSException | SQLException failure) {
-      throw new EJBException(failure);
     }
   }
 }

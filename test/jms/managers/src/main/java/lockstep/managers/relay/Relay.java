@@ -80,6 +80,9 @@ public final class Relay {
         Orders.book(table, order);
         invoices.send(session.createTextMessage(order));
         Orders.check(order);
+        for (XAResource resource : resources) {
+          manager.getTransaction().delistResource(resource, XAResource.TMSUCCESS);
+        }
         manager.commit();
       } catch (RollbackException | IllegalArgumentException failure) {
         System.out.println("the relay goes on after " + failure);
