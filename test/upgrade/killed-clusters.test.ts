@@ -34,7 +34,7 @@ async function readLoad(cluster: ProcessCluster, node: ProcessNode): Promise<rea
 
 async function open(t: Test, killed: KilledCluster, lateId: string): Promise<void> {
   const flagsOf = async (id: string): Promise<readonly string[]> => witnessFlags(killed, id);
-  const cluster = await ProcessCluster.prepare({ config: smallFiles, age: null, flagsOf });
+  const cluster = await ProcessCluster.prepare({ config: smallFiles, hasDefaultElection: true, age: null, flagsOf });
   t.teardown(() => cluster.stop(!t.passing()));
   execFileSync('tar', ['-xzf', archiveOf(killed), '--no-same-owner', '-C', cluster.directory]);
   const late = cluster.nodes.find(({ id }) => id === lateId)!;

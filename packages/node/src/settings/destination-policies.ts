@@ -26,8 +26,23 @@ import {
   virtualTopicOf,
 } from '@lockstep/kernel';
 
-/** The keys that all versions know. */
-type OriginalKey = PolicyKeysWith<{ feature: null }>;
+/** The keys that every rule has. The others are absent unless the entry sets them. */
+type OriginalKey =
+  | 'maxDeliveries'
+  | 'deadLetter'
+  | 'deadLetterQueue'
+  | 'redeliveryDelay'
+  | 'redeliveryBackoff'
+  | 'redeliveryDelayMax'
+  | 'timeToLive'
+  | 'expired'
+  | 'maxMessages'
+  | 'maxBytes'
+  | 'whenFull'
+  | 'deleteIdle'
+  | 'retain'
+  | 'slowSubscriber'
+  | 'sharedSubscriptions';
 
 /**
  * An entry of `destinations`: the configured policy for all destinations that match a pattern. Nodes send rules to each

@@ -27,7 +27,7 @@ export interface DataDirectory {
 
 /**
  * Opens this node's data directory, recovers the log, and restores the state machine from the newest snapshot.
- * @throws ForeignDataError, HeldLevelError, NewerFormatError, CorruptionError, DiskError
+ * @throws ForeignDataError, NewerFormatError, CorruptionError, DiskError
  */
 export async function openDataDirectory(
   options: ReplicatedLogOptions,

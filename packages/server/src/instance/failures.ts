@@ -3,13 +3,7 @@ import { ApplyError } from '@lockstep/core';
 import { AssertionError, DiskError, formatAddress, isOutOfSpace, NetworkError } from '@lockstep/kernel';
 import { DataLockLostError } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText } from '@lockstep/platform/program';
-import {
-  DivergenceError,
-  HeldLevelError,
-  LogDamageError,
-  NewerFormatError,
-  OutdatedDataError,
-} from '@lockstep/raft-log';
+import { DivergenceError, LogDamageError, NewerFormatError, OutdatedDataError } from '@lockstep/raft-log';
 
 const DESCRIPTOR_ERRORS: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 
@@ -33,8 +27,6 @@ export function adviceFor(error: unknown, data: string): string {
   if (error instanceof OutdatedDataError)
     return `start the node again: it moves its data into a folder of its data directory, and catches up; \`lockstep restore ${data} --admin URL\` brings back what the broker lacks`;
   if (error instanceof NewerFormatError) return 'start the newer version of Lockstep with this data directory';
-  if (error instanceof HeldLevelError)
-    return 'end the hold (LOCKSTEP_HOLD_FEATURE_LEVEL, or cluster.holdFeatureLevel), after which the old version refuses the data; or start the old version again';
   if (error instanceof ApplyError) return adviceForFailedEntry(data);
   if (error instanceof AssertionError)
     return 'this is a bug in Lockstep: report it with this log, then restart the node';

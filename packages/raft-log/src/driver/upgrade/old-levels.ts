@@ -23,14 +23,11 @@ export function isUnusedLog({ snapshotIndex, lastIndex, terms }: RecoveredLog): 
   return snapshotIndex === 0 && lastIndex <= terms.length;
 }
 
-/** The node holds a feature level at which this program cannot serve. */
-export class HeldLevelError extends Error {
-  override readonly name = 'HeldLevelError';
-}
-
-/** Call it for a node that holds the level. @throws HeldLevelError */
+/** Call it for a node that holds the level. Throws if this program cannot serve at that level. */
 export function checkHeldLevel(recovered: RecoveredLog, floor: number): void {
   const level = recovered.configurations.at(-1)?.configuration.level ?? 1;
   if (level >= floor || isUnusedLog(recovered)) return;
-  throw new HeldLevelError(`this node holds feature level ${level}, and this version needs level ${floor}`);
+  throw new Error(
+    `this node holds feature level ${level}, and this version needs level ${floor}: end the hold (LOCKSTEP_HOLD_FEATURE_LEVEL or cluster.holdFeatureLevel), after which the old version refuses the data, or start the old version again`,
+  );
 }

@@ -59,7 +59,7 @@ t.test('a new majority waits for an old member that holds the level', async (t) 
   cluster.kill(holder);
   const held = cluster.start(holder, { holdsLevel: true });
   t.ok(await cluster.until(() => held.failure !== null));
-  t.match(held.failure, { name: 'HeldLevelError' });
+  t.match(held.failure, { message: /holds feature level 6.*end the hold/ });
   cluster.world.host(holder).crash();
   cluster.start(holder);
   t.ok(levelOf(cluster, await cluster.untilLed()) >= supportedLevels.min);
