@@ -4,7 +4,6 @@ import type {
   ConfiguredValues,
   DestinationPattern,
   DestinationPolicy,
-  PolicyKeysWith,
   PolicyValues,
   RetentionRule,
 } from '@lockstep/core';
@@ -26,7 +25,7 @@ import {
   virtualTopicOf,
 } from '@lockstep/kernel';
 
-/** The keys that every rule has. The others are absent unless the entry sets them. */
+/** The keys that every rule has. */
 type OriginalKey =
   | 'maxDeliveries'
   | 'deadLetter'
