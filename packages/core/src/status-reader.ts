@@ -275,13 +275,13 @@ export class StatusReader {
       yield { name, messages: list.length, bytes, isStream };
   }
 
-  /** The messages that have entered and left the queue; null below feature level 5. */
+  /** The messages that have entered and left the queue; null until the counting has begun. */
   accountOf(queue: string): QueueAccount | null {
     const { accounts } = this.#ports.state();
     return accounts.isEnabled ? copyAccount(accounts.all.get(queue) ?? emptyAccount()) : null;
   }
 
-  /** The account of all queues together, including those that have ended; null below feature level 5. */
+  /** The account of all queues together, including those that have ended; null until the counting has begun. */
   get totalAccount(): QueueAccount | null {
     const { accounts } = this.#ports.state();
     return accounts.isEnabled ? copyAccount(accounts.total) : null;

@@ -20,6 +20,7 @@ export { ReplicatedLog } from './driver/replicated-log.ts';
 export type { MemberControl, MemberChangeResult, MembersView } from './driver/membership/operator-requests.ts';
 export type { AnswerQuestion, MemberQuestions, QuestionOutcome } from './driver/membership/application-questions.ts';
 export { supportedLevels } from './driver/levels.ts';
+export { HeldLevelError } from './driver/upgrade/old-levels.ts';
 export type { ChannelHandler } from './driver/cluster/cluster.ts';
 export type { LeaderTerm } from './driver/cluster/election-logger.ts';
 export type { DiskMeasurement, DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';

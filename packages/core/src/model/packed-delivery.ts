@@ -8,7 +8,7 @@ export function packDelivery(deliveryCount: number, isRedelivered: boolean): num
 
 /**
  * Stands for the first delivery of a message that another consumer has returned unseen. It may follow later messages,
- * and is not a redelivery even then. Needs feature level 10.
+ * and is not a redelivery even then.
  */
 export const unseenDelivery = 0;
 

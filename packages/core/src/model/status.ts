@@ -28,7 +28,7 @@ export interface QueueStatus extends TrafficRates, QueueFailures {
   readonly paused: boolean;
   /** The topic name or pattern to which the queue is bound; null: none. */
   readonly topic: string | null;
-  /** The messages that have entered and left it; null below feature level 5, absent in replies of older nodes. */
+  /** The messages that have entered and left it; null until the counting has begun. */
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */
   readonly stream?: StreamStatus;
@@ -117,7 +117,7 @@ export interface QueueDetails extends TrafficRates, QueueFailures {
   readonly paused: boolean;
   /** The topic name or pattern to which the queue is bound; null: none. */
   readonly topic: string | null;
-  /** The messages that have entered and left it; null below feature level 5, absent in replies of older nodes. */
+  /** The messages that have entered and left it; null until the counting has begun. */
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */
   readonly stream?: StreamStatus;

@@ -20,7 +20,7 @@ export type SessionKey = number;
  * One consumer's settlements with one outcome. `return`: the client is gone or has unsubscribed after the message was
  * written to it; the delivery is not counted.
  *
- * From feature level 5 on: `auto-ack`. `lost`: like `requeue`, because the client's connection broke. `cancel`: the
+ * `lost`: like `requeue`, because the client's connection broke. `cancel`: the
  * messages were sent with a delay, are not due yet, and are removed; the group has no consumer.
  */
 export interface SettlementGroup {
@@ -57,7 +57,6 @@ export interface ConsumerRequest {
   readonly client?: SessionKey | 'worker' | undefined;
   /**
    * The node's number of a pulling subscription. Its consumers get a message only for a `grant`, whatever their windows.
-   * Needs feature level 10.
    */
   readonly pull?: number | undefined;
 }
@@ -145,12 +144,12 @@ export type NodeMessage =
   | { readonly type: 'unsubscribe'; readonly consumer: ConsumerKey }
   /**
    * The consumer has `ack:auto` and leaves. It receives nothing more, and keeps only `held` (as in `AttachedConsumer`)
-   * until its `unsubscribe`. Its other messages have not left the node. Needs feature level 6.
+   * until its `unsubscribe`. Its other messages have not left the node.
    */
   | { readonly type: 'drain'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
-  /** Like `drain`, for a consumer that acknowledges: it keeps its groups and its exclusive place. Needs feature level 7. */
+  /** Like `drain`, for a consumer that acknowledges: it keeps its groups and its exclusive place. */
   | { readonly type: 'drainWorker'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
-  /** Like `drainWorker`. The other messages come again as `unseenDelivery`. Needs feature level 10, like the next four. */
+  /** Like `drainWorker`. The other messages come again as `unseenDelivery`. */
   | { readonly type: 'drainUnseen'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
   /** The messages leave the consumer's window, and stay with the consumer. A node repeats this after each `attach`. */
   | { readonly type: 'keep'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
@@ -164,9 +163,8 @@ export type NodeMessage =
   /** The delivery for a grant has found no waiting pull. The message comes again as `unseenDelivery`. */
   | { readonly type: 'giveBack'; readonly consumer: ConsumerKey; readonly position: number }
   /**
-   * The client of a consumer with an acknowledgement timeout has settled a delivery that it had already lost. Needs
-   * feature level 7. From level 8 on, it is also sent for a consumer without a timeout, because another subscription of
-   * the same client may have one.
+   * A client has settled a delivery that it had already lost. It is also sent for a consumer without a timeout,
+   * because another subscription of its connection may have one.
    */
   | { readonly type: 'settledLate'; readonly consumer: ConsumerKey }
   /**
@@ -185,8 +183,7 @@ export type NodeMessage =
   /**
    * The consumer no longer holds these messages, although the last `attach` listed them: their settlement was not
    * applied on the node at that time, and the node does not repeat it, because its number is complete. The messages
-   * that the consumer still holds from that attachment become ready again; no delivery is counted. Needs feature level
-   * 4.
+   * that the consumer still holds from that attachment become ready again; no delivery is counted.
    */
   | { readonly type: 'withdraw'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
   /** Like `withdraw`, for messages that expired on their way to the client. */
@@ -201,19 +198,19 @@ export type NodeMessage =
    * of this request increase.
    */
   | { readonly type: 'sync'; readonly number: number }
-  /** A client waits until the node's topic messages are complete. Needs feature level 3. */
+  /** A client waits until the node's topic messages are complete. */
   | { readonly type: 'expedite' }
-  /** Clients wait until the master has accepted the node's commands so far. Needs feature level 4. */
+  /** Clients wait until the master has accepted the node's commands so far. */
   | { readonly type: 'askAccepted' }
   /** Answers `confirm`. */
   | { readonly type: 'confirmed'; readonly number: number }
   /** Answers `confirmRefusals`. */
   | { readonly type: 'refusalsConfirmed'; readonly number: number }
-  /** The session's requests in flight follow a topic message that was not published. Needs feature level 4. */
+  /** The session's requests in flight follow a topic message that was not published. */
   | { readonly type: 'refusedSession'; readonly session: SessionKey }
   /**
    * The session's commands in flight up to that number have their RECEIPT, because an earlier master has accepted them.
-   * The present master must not refuse them for any limit. Needs feature level 5.
+   * The present master must not refuse them for any limit.
    */
   | { readonly type: 'receipted'; readonly session: SessionKey; readonly number: number }
   /**
@@ -263,11 +260,10 @@ export type MasterMessage =
   | { readonly type: 'contested'; readonly consumer: ConsumerKey }
   /**
    * The consumer has stalled, and has lost all messages of earlier `deliver` messages. `applied`: the log entry that
-   * returns the messages. Until that entry is committed, only the node knows that they were delivered. Needs feature
-   * level 7.
+   * returns the messages. Until that entry is committed, only the node knows that they were delivered.
    */
   | { readonly type: 'revoked'; readonly consumer: ConsumerKey; readonly applied: number }
-  /** Like `revoked`, for a worker that keeps its other messages. Needs feature level 8. */
+  /** Like `revoked`, for a worker that keeps its other messages. */
   | {
       readonly type: 'revokedSome';
       readonly consumer: ConsumerKey;
@@ -307,7 +303,7 @@ export type MasterMessage =
   | Publication
   /**
    * Asks whether the node has the master's topic messages up to `number` (`TopicDistribution`). The node handles it, and
-   * the messages that follow, once it has applied the log up to `applied`. Needs feature level 3.
+   * the messages that follow, once it has applied the log up to `applied`.
    */
   | { readonly type: 'confirm'; readonly number: number; readonly applied: number }
   /**
@@ -320,7 +316,7 @@ export type MasterMessage =
    * take effect if the master stays.
    */
   | { readonly type: 'accepted'; readonly number: number }
-  /** Asks whether the node has handled the refusals in `published` up to that number. Needs feature level 3. */
+  /** Asks whether the node has handled the refusals in `published` up to that number. */
   | { readonly type: 'confirmRefusals'; readonly number: number }
   /**
    * The first subscriber to advisories has come, or the last one is gone. Until this message comes, a node that has

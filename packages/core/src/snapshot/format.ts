@@ -28,27 +28,27 @@ export const sectionType = {
   links: 30,
   /** The `PendingCopies`. The section is present once they are enabled, even if it has no messages. */
   copies: 45,
-  /** A piece of a revision of the broker's settings, and then the last piece of that revision. From feature level 4. */
+  /** A piece of a revision of the broker's settings, and then the last piece of that revision. */
   settingsPiece: 70,
   settingsEnd: 71,
-  /** Present once messages are counted, after the sequences: see `QueueAccounts`. From feature level 5. */
+  /** Present once messages are counted, after the sequences: see `QueueAccounts`. */
   accounts: 80,
-  /** Present once streams are enabled: see `StreamStore`. From feature level 5. */
+  /** Present once streams are enabled: see `StreamStore`. */
   streams: 85,
-  /** See `ReplicatedState.hostRemovals`. From feature level 5. */
+  /** See `ReplicatedState.hostRemovals`. */
   hostRemovals: 90,
-  /** See `SettingsHistory.removingHosts`. From feature level 6. */
+  /** See `SettingsHistory.removingHosts`. */
   removingHosts: 95,
-  /** A piece of the `RecoveryHistory` as JSON, and its last piece. From feature level 6. */
+  /** A piece of the `RecoveryHistory` as JSON, and its last piece. */
   recoveriesPiece: 100,
   recoveriesEnd: 101,
-  /** See `ScheduleNames`. From feature level 7. */
+  /** See `ScheduleNames`. */
   scheduleNames: 110,
-  /** The keys of the messages before it. From feature level 8. */
+  /** The keys of the messages before it. */
   keys: 120,
-  /** See `MessageKeys.doubtfulBelow`; absent if it is 0. From feature level 8. */
+  /** See `MessageKeys.doubtfulBelow`; absent if it is 0. */
   doubtfulKeys: 121,
-  /** See `DispatchRange.messages`; after the queues, and absent if it is 0. From feature level 9. */
+  /** See `DispatchRange.messages`; after the queues, and absent if it is 0. */
   dispatchRange: 140,
   /** The `IdHashing`; absent if there is none. From feature level 11. */
   idHashing: 190,

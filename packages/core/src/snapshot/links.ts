@@ -51,14 +51,11 @@ const kind = {
   forward: 6,
   series: 7,
   bound: 8,
-  /** From feature level 6. */
   doubtful: 9,
-  /** From feature level 6. */
   route: 10,
   /** This kind and the next are written from feature level 7 on. */
   hasQueues: 115,
   linkList: 116,
-  /** From feature level 8. */
   founding: 135,
   /** From feature level 11. */
   paused: 170,

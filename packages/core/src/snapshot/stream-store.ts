@@ -14,12 +14,10 @@ const itemType = {
   adopted: 4,
   ordered: 5,
   hole: 6,
-  // These need feature level 6.
   origin: 7,
   jump: 8,
   retention: 9,
   messageTime: 10,
-  // This needs feature level 7.
   history: 11,
 } as const;
 

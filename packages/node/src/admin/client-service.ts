@@ -71,7 +71,6 @@ const rowCost = 8;
 /** A token can have hundreds of groups, and a page of connections is one message between nodes. */
 const groupsMax = 100;
 const allRows: ListQuery = { limit: 2000, after: null, search: '', sort: '', descending: false, readsAll: true };
-const firstRows: ListQuery = { ...allRows, limit: 10_000 };
 
 /** Shows and closes client connections of all nodes, on whichever node an operator asks. */
 export class ClientService {
@@ -109,8 +108,6 @@ export class ClientService {
         textsOf: ({ name }) => [name],
       }),
     };
-    requests.firstConnections.serve(async () => (await this.#page(this.#lists.connections, firstRows)).items);
-    requests.firstSubscriptions.serve(async () => (await this.#page(this.#lists.subscriptions, firstRows)).items);
     requests.topicRates.serve(() => (ports.topicRates === undefined ? [] : [ports.topicRates()]));
     requests.closeConnection.serve((request) => this.#closeHere(request));
   }

@@ -73,7 +73,7 @@ export class EffectService {
   }
 
   /**
-   * A master of an earlier version has no preview, but can say which messages the new policies would remove. If the
+   * A master whose preview is missing may still say which messages the new policies would remove. If the
    * master does not answer, this node estimates the losses without knowing the consumers.
    */
   async #askMasterForLosses(change: RulesChange): Promise<LossForecast> {

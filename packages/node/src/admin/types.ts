@@ -230,7 +230,7 @@ export interface CloseRequest {
 
 /** What a backup contains. By default, that is all messages. A node of version 0.5 or earlier ignores both fields. */
 export interface BackupContent {
-  /** Also the saved state, from feature level 6 on. */
+  /** Also the saved state. */
   readonly state?: boolean | undefined;
   /** Only the messages of this queue, and no saved state. */
   readonly queue?: string | undefined;

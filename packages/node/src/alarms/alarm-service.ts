@@ -1,5 +1,5 @@
 import { alignedDelay } from '@lockstep/kernel';
-import type { Clock, NodeId, Timer } from '@lockstep/kernel';
+import type { Clock, Timer } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { NodeAnswers } from '../requests/request-router.ts';
@@ -12,7 +12,6 @@ export interface AlarmServicePorts {
   readonly requests: NodeRequests;
   readonly clock: Clock;
   readonly book: AlarmRegistry;
-  readonly isWitness: (member: NodeId) => boolean;
   readonly finders: readonly AlarmCheck[];
 }
 
@@ -43,10 +42,7 @@ export class AlarmService {
     this.#timer?.cancel();
   }
 
-  async list(): Promise<NodeAnswers<Alarm>> {
-    const { requests, isWitness } = this.#ports;
-    const { items, missing } = await requests.alarms.collect();
-    // Up to version 0.8.0, every healthy witness raises `clients-wait`.
-    return { items: items.filter(({ code, node }) => code !== 'clients-wait' || !isWitness(node)), missing };
+  list(): Promise<NodeAnswers<Alarm>> {
+    return this.#ports.requests.alarms.collect();
   }
 }

@@ -8,7 +8,6 @@ import { DiskHandover } from '../master/disk-handover.ts';
 import { VoterDisks } from '../master/voter-disks.ts';
 import { createExplainer } from '../explain/create-explainer.ts';
 import type { Explainer } from '../explain/explainer.ts';
-import { LoginProbe } from '../members/login-probe.ts';
 import { MemberUsers } from '../members/member-users.ts';
 import { createNodeLinking } from '../links/links-of.ts';
 import type { NodeLinking } from '../links/links-of.ts';
@@ -107,7 +106,6 @@ function watchVoterDisks({
     raft: () => log.raft,
     isDead: (member) => log.dead.has(member),
     appliedBytes: () => runner.appliedBytes,
-    drainBytes: () => log.disk.drainBytes,
     measure: (member) => requests.diskUsage.ask(member),
   });
   runner.masterService.onCheck = () => disks.check();
@@ -116,9 +114,8 @@ function watchVoterDisks({
 
 /** Returns null if the node has no access control. */
 function memberUsersOf({ options, log, requests, master, appliedSettings, knownUsers }: NodeParts): MemberUsers | null {
-  const { node, clock, disk, network, access } = options;
+  const { node, clock, disk, access } = options;
   if (access === undefined) return null;
-  const probe = new LoginProbe({ clock, network, listenersOf: (member) => log.aboutMember(member) });
   const users = new MemberUsers({
     node,
     clock,
@@ -130,7 +127,6 @@ function memberUsersOf({ options, log, requests, master, appliedSettings, knownU
     hasUsers: () => access.hasUsers,
     knowsSettings: () => appliedSettings.isKnown,
     hasMaster: () => master() !== null,
-    asksForLogin: (member) => probe.asksForLogin(member),
     changed: () => access.membersChanged(),
   });
   access.compareWith(users);

@@ -66,8 +66,8 @@ const outcomes: readonly SettlementGroup['outcome'][] = [
 ];
 const outcome = oneOf(outcomes);
 /**
- * From feature level 6 on, `error` and a text can precede the outcome of a group. From level 8 on, `postpone` stands
- * for `return` with a delay. `rollback` needs level 10.
+ * `error` and a text can precede the outcome of a group. `postpone` stands
+ * for `return` with a delay.
  */
 const outcomeOrError = oneOf([...outcomes, 'error', 'postpone', 'rollback'] as const);
 

@@ -97,7 +97,7 @@ export interface Explanation {
   readonly confirmed: boolean;
   /** The state in one line, for operators. */
   readonly summary: string;
-  /** Present for a queue that is known, from feature level 5 on. */
+  /** Present for a queue that is known. */
   readonly account?: QueueAccount;
   /** Present if the message exists and can be read. */
   readonly trace?: MessageTrace;

@@ -49,7 +49,7 @@ export class DiskHandover {
   async leaveSlowDisk(best: NodeId): Promise<void> {
     const { log, transfer } = this.#ports;
     const pressures = await this.#askOthers();
-    // Version 0.1.0 does not report the pressure on its disk, so a member without an answer counts as suitable.
+    // A member without an answer counts as suitable.
     if (suitable.includes(pressures.get(best) ?? 'none')) return transfer(best);
     const other = findSuitable(pressures);
     if (other !== null) return transfer(other);

@@ -8,11 +8,6 @@ import type { RequestOutcome } from '../requests/request-router.ts';
 /** SENDs are refused when this share of the witness's space is left. The rest is for ACKs and changes of members. */
 const keptShare = 0.4;
 const keptBytesMax = 1024 ** 3;
-/**
- * Version 0.9.0 reports no `drainBytes`. These are three of its default segments, on a small and a large disk. If the
- * master needs less, its own amount applies, because the members usually have the same `journal.segmentBytes`.
- */
-const olderDrain = { share: 3 / 16, bytesMax: 192 * 1024 ** 2 } as const;
 /** A member that lacks committed entries is absent if it stores none for this long. */
 const standstillMs = 1000;
 /** A new master has heard from nobody. For this long, it assumes that the members follow unless they have died. */
@@ -37,9 +32,7 @@ export interface VoterDisksPorts {
   readonly isDead: (member: NodeId) => boolean;
   /** The size of all commands that this process has applied. */
   readonly appliedBytes: () => number;
-  /** This node's own `DiskMeasurement.drainBytes`. */
-  readonly drainBytes: () => number;
-  /** See `DiskReport.measure`. An older member declines. */
+  /** See `DiskReport.measure`. */
   readonly measure: (member: NodeId) => Promise<RequestOutcome<DiskMeasurement | 'none'>>;
 }
 
@@ -61,7 +54,7 @@ export interface FullSlaves {
   readonly absent: readonly NodeId[];
 }
 
-/** A member's last answer. Its amounts are infinite if the member does not know the size of its disk, or is too old. */
+/** A member's last answer. Its amounts are infinite if the member does not know the size of its disk. */
 interface Report {
   readonly atMs: number;
   /** The end of the master's log, and `VoterDisksPorts.appliedBytes`, when the answer arrived. */
@@ -224,7 +217,7 @@ export class VoterDisks {
   /** Without an answer, the member's last one stays in force. */
   async #ask(member: NodeId): Promise<void> {
     if (this.#asked.has(member)) return;
-    const { clock, measure, appliedBytes, drainBytes } = this.#ports;
+    const { clock, measure, appliedBytes } = this.#ports;
     this.#asked.add(member);
     const { reply = 'none', failure } = await measure(member);
     this.#asked.delete(member);
@@ -235,7 +228,7 @@ export class VoterDisks {
         ? { ownBytes: 0, leftBytes: Infinity, utmostBytes: Infinity }
         : raft.configuration.witnesses.includes(member)
           ? roomOfWitness(reply)
-          : roomOfSlave(reply, this.#reports.get(member)?.leftBytes === 0, drainBytes());
+          : roomOfSlave(reply, this.#reports.get(member)?.leftBytes === 0);
     this.#reports.set(member, {
       ...room,
       atMs: clock.monotonicMs(),
@@ -253,9 +246,7 @@ function roomOfWitness({ ownBytes, freeBytes }: DiskMeasurement): Room {
   return { ownBytes, leftBytes, utmostBytes: leftBytes };
 }
 
-function roomOfSlave(measurement: DiskMeasurement, wasFull: boolean, masterDrainBytes: number): Room {
-  const { ownBytes, freeBytes, totalBytes } = measurement;
-  const { drainBytes = Math.min(olderDrain.share * totalBytes, olderDrain.bytesMax, masterDrainBytes) } = measurement;
+function roomOfSlave({ ownBytes, freeBytes, drainBytes }: DiskMeasurement, wasFull: boolean): Room {
   const isFull = freeBytes <= drainBytes * (wasFull ? drainReleaseFactor : 1);
   const utmostBytes = Math.max(0, freeBytes - drainBytes / 2);
   return { ownBytes, leftBytes: isFull ? 0 : freeBytes - drainBytes, utmostBytes };

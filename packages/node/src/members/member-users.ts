@@ -35,11 +35,6 @@ export interface MemberUsersPorts extends AskingNode {
   readonly knowsSettings: () => boolean;
   /** Whether this node knows a master. Without one it serves no clients. */
   readonly hasMaster: () => boolean;
-  /**
-   * Whether the member refuses clients without a login; null if unknown. Used for members of earlier versions, which do
-   * not know the request.
-   */
-  readonly asksForLogin: (member: NodeId) => Promise<boolean | null>;
   readonly changed: () => void;
 }
 
@@ -139,6 +134,6 @@ export class MemberUsers {
 
   async #hasUsers(member: NodeId): Promise<boolean | null> {
     const { reply, failure } = await this.#ports.requests.hasUsers.ask(member);
-    return failure === undefined ? reply.hasUsers : this.#ports.asksForLogin(member);
+    return failure === undefined ? reply.hasUsers : null;
   }
 }

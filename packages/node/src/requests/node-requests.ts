@@ -113,15 +113,6 @@ export class NodeRequests extends RequestRouter {
     fixedAt('topicRates'),
     arrayOf(check.isTopicRates),
   );
-  /** The first connections of a node, without paging. Only earlier versions send this request and the next. */
-  readonly firstConnections: NodeRequest<[], readonly admin.ConnectionView[]> = this.toNode(
-    fixedAt('clients', 'connections'),
-    arrayOf(check.isConnection),
-  );
-  readonly firstSubscriptions: NodeRequest<[], readonly admin.SubscriptionView[]> = this.toNode(
-    fixedAt('clients', 'subscriptions'),
-    arrayOf(check.isSubscription),
-  );
   /** The reply has an item if the node had the connection. */
   readonly closeConnection: NodeRequest<[admin.CloseRequest], readonly true[]> = this.toNode(
     valueAt('clients', check.isCloseRequest),
@@ -154,7 +145,6 @@ export class NodeRequests extends RequestRouter {
     valueAt('import', check.isImportBlock),
     check.isImportOutcome,
   );
-  /** Needs feature level 6. */
   readonly comparison: MasterRequest<[ComparisonQuery | null], ComparisonOutcome> = this.toMaster(
     valueAt('comparison', orNull(check.isComparisonQuery)),
     check.isComparisonOutcome,

@@ -387,7 +387,7 @@ export const isDiskMeasurement: JsonCheck<DiskMeasurement> = withFields<DiskMeas
   ownBytes: isNumber,
   freeBytes: isNumber,
   totalBytes: isNumber,
-  drainBytes: orAbsent(isNumber),
+  drainBytes: isNumber,
 });
 export const isDiskPressure: JsonCheck<{ readonly pressure: string }> = withFields({ pressure: isText });
 export const isHasUsers: JsonCheck<{ readonly hasUsers: boolean | null }> = withFields({ hasUsers: orNull(isFlag) });

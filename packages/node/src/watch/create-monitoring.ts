@@ -110,7 +110,6 @@ function createAlarms(
     requests,
     clock,
     book: createAlarmRegistry(parts),
-    isWitness: (member) => log.raft?.configuration.witnesses.includes(member) === true,
     finders: [
       () => {
         const { members, raft, holder, awaited, site, gate, isPaused } = log.status;

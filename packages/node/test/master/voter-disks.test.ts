@@ -11,13 +11,14 @@ function withRoom(bytes: number): RequestOutcome<DiskMeasurement> {
 
 /** The master a, with the witness w, whose disk is nearly full, and slaves that have room unless a test says otherwise. */
 class Bench {
-  answer: RequestOutcome<DiskMeasurement> = { reply: { ownBytes: 90, freeBytes: 10, totalBytes: 100 } };
+  answer: RequestOutcome<DiskMeasurement> = {
+    reply: { ownBytes: 90, freeBytes: 10, totalBytes: 100, drainBytes: 2e7 },
+  };
   readonly slaveAnswers: Record<string, RequestOutcome<DiskMeasurement>> = {};
   /** Questions to the witness. */
   questions = 0;
   appliedBytes = 0;
   /** That of a master with the default segments. */
-  drainBytes = 2e8;
   readonly disks: VoterDisks;
   #nowMs = 0;
   #lastIndex = 100;
@@ -37,7 +38,6 @@ class Bench {
       },
       isDead: () => false,
       appliedBytes: () => this.appliedBytes,
-      drainBytes: () => this.drainBytes,
       measure: async (member) => {
         if (member !== 'w') return this.slaveAnswers[member] ?? withRoom(1e8);
         this.questions++;
@@ -94,7 +94,7 @@ t.test('a late answer changes nothing, and an older witness refuses nothing', as
 
 t.test('a large disk that others have filled to 95 % refuses nothing', async (t) => {
   const bench = new Bench();
-  bench.answer = { reply: { ownBytes: 1e8, freeBytes: 5e10, totalBytes: 1e12 } };
+  bench.answer = { reply: { ownBytes: 1e8, freeBytes: 5e10, totalBytes: 1e12, drainBytes: 2e7 } };
   t.notOk(await bench.refuses(dead));
 });
 
@@ -158,23 +158,17 @@ t.test('a new master does not refuse because the full slave answers first', asyn
   t.ok(await bench.refuses({ alive: false, matchIndex: 0 }, 400));
 });
 
-t.test('older slaves count by their free space, or as having room if they report none', async (t) => {
+t.test('slaves count by their free space, or as having room if they report none', async (t) => {
   const bench = new Bench(['b']);
   const refusesAfter = (answer: RequestOutcome<DiskMeasurement>): Promise<boolean> => {
     bench.slaveAnswers['b'] = answer;
     return bench.refuses();
   };
-  t.notOk(await refusesAfter({ reply: { ownBytes: 1e8, freeBytes: 9e10, totalBytes: 1e12 } }), 'a shared disk at 91 %');
-  t.ok(await refusesAfter({ reply: { ownBytes: 1e8, freeBytes: 2e7, totalBytes: 12e7 } }));
+  t.notOk(
+    await refusesAfter({ reply: { ownBytes: 1e8, freeBytes: 9e10, totalBytes: 1e12, drainBytes: 2e7 } }),
+    'a shared disk at 91 %',
+  );
+  t.ok(await refusesAfter({ reply: { ownBytes: 1e8, freeBytes: 2e7, totalBytes: 12e7, drainBytes: 2e7 } }));
   t.ok(await refusesAfter({ failure: 'silent' }));
   t.notOk(await refusesAfter({ failure: 'declined' }));
-});
-
-t.test('an older slave needs no more room than a master with small segments', async (t) => {
-  const bench = new Bench(['b']);
-  bench.drainBytes = 12e6;
-  bench.slaveAnswers['b'] = { reply: { ownBytes: 85e7, freeBytes: 15e7, totalBytes: 1e9 } };
-  t.notOk(await bench.refuses(), 'its disk is 85 % full');
-  bench.slaveAnswers['b'] = { reply: { ownBytes: 99e7, freeBytes: 1e7, totalBytes: 1e9 } };
-  t.ok(await bench.refuses());
 });

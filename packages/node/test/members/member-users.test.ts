@@ -12,7 +12,6 @@ class Bench {
   readonly world = new SimWorld(1);
   /** `null`: the member's version does not know the question. No entry: the member does not answer. */
   readonly answers = new Map<string, boolean | null>();
-  readonly requiringLogin = new Set<string>();
   readonly members = ['a', 'b', 'd'].map((id) => ({ id, part: 'voter', alive: true }));
   changes = 0;
   hasMaster = true;
@@ -44,7 +43,6 @@ class Bench {
       hasUsers: () => this.hasUsers,
       knowsSettings: () => this.knowsSettings,
       hasMaster: () => this.hasMaster,
-      asksForLogin: async (member) => (this.answers.get(member) === null ? this.requiringLogin.has(member) : null),
       changed: () => (this.changes += 1),
     });
   }
@@ -79,16 +77,6 @@ t.test('the last answer of an unreachable member counts until the member is remo
   bench.members.splice(1, 1);
   await bench.users.ask();
   t.same([bench.users.withUsers, bench.changes], [[], 2]);
-});
-
-t.test('a member with an older version counts as having users if it requires a login', async (t) => {
-  const bench = new Bench();
-  bench.answers.set('a', null).set('b', null);
-  await bench.users.ask();
-  t.same(bench.users.withUsers, [], 'neither has users');
-  bench.requiringLogin.add('a');
-  await bench.users.ask();
-  t.same(bench.users.withUsers, ['a']);
 });
 
 t.test('whether members have users is unknown until there is a master', async (t) => {

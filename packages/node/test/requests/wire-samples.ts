@@ -105,8 +105,6 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: `{"clients":{"list":"topics","wish":${queryJson}}}`,
     reply: `[${page(`{"name":"/topic/t","consumers":1,${waiting}}`)}]`,
   },
-  firstConnections: { to: 'node', args: [], request: '{"clients":"connections"}', reply: `[${connection}]` },
-  firstSubscriptions: { to: 'node', args: [], request: '{"clients":"subscriptions"}', reply: `[${subscription}]` },
   closeConnection: {
     to: 'node',
     args: [{ close: 'b-1', forget: 'ann' }],

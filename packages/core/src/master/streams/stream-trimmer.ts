@@ -150,7 +150,7 @@ export class StreamTrimmer {
       cost += positions.length;
       for (let from = 0; from < positions.length; from += removedAtOnceMax) {
         const part = positions.slice(from, from + removedAtOnceMax);
-        // Below feature level 5, the log has no command that trims, and the messages are settled one by one.
+        // Until streams are enabled, no command trims them, and the messages are settled one by one.
         if (state.messages.streams.isEnabled) {
           const out = new ByteWriter(0);
           writeTrim(out, names.bytesOf(name), part.at(-1)!, reason);
@@ -202,7 +202,7 @@ export class StreamTrimmer {
     // The result is always after the last tick. With an earlier time, the stream would be due again in every turn.
     const soonestMs = this.#tickedMs + 1;
     if (queue?.isStream !== true || !queue.list.findFrom(0)) {
-      // No event reports the feature level that lets the queue become a stream, so each tick checks.
+      // No event reports the entry that lets the queue become a stream, so each tick checks.
       if (!state.messages.streams.isEnabled && queue?.list.length && isStreamByPolicy(options, name))
         return Math.max(soonestMs, now() + tickMs);
       const binding = isRetainedQueue(name) ? state.declarations.bindingOf(name) : undefined;

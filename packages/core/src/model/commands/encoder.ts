@@ -10,7 +10,7 @@ import type { LeaveReason } from '../queue-account.ts';
 
 /**
  * Writes a new master's first command, which discards the parts of its predecessor's incomplete transactions.
- * `origin`: see `OffsetHistory`. It needs feature level 7.
+ * `origin`: see `OffsetHistory`.
  */
 export function writeMastershipStart(
   out: ByteWriter,

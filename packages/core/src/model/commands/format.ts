@@ -30,34 +30,34 @@ export const commandType = {
   link: 30,
   /** A message received from another broker. */
   takeOver: 31,
-  /** Like `published`, and each node delivers the message to its subscribers. Needs feature level 3. */
+  /** Like `published`, and each node delivers the message to its subscribers. */
   publishedToAll: 40,
-  /** A topic message that each node delivers to its subscribers. It changes no state. Needs feature level 3. */
+  /** A topic message that each node delivers to its subscribers. It changes no state. */
   relayed: 41,
-  /** From feature level 3: see `PendingCopies`. */
+  /** See `PendingCopies`. */
   enableCopies: 45,
   copy: 46,
-  /** Like `takeOver`, with the message's delivery history at the end of the head. Needs feature level 3. */
+  /** Like `takeOver`, with the message's delivery history at the end of the head. */
   takeOverWithHistory: 50,
-  /** A revision of the broker's settings. Needs feature level 4. */
+  /** A revision of the broker's settings. */
   settings: 70,
-  /** From this entry on, replicas count messages: see `QueueAccounts`. Needs feature level 5. */
+  /** From this entry on, replicas count messages: see `QueueAccounts`. */
   beginAccounts: 80,
-  /** A message whose entry a repair has replaced counts as entered and lost. Needs feature level 5. */
+  /** A message whose entry a repair has replaced counts as entered and lost. */
   countLost: 81,
-  /** A change of a stream: see `streamChange`. Needs feature level 5. */
+  /** A change of a stream: see `streamChange`. */
   streams: 85,
-  /** A change of the records of streams: see `recordChange`. Needs feature level 6. */
+  /** A change of the records of streams: see `recordChange`. */
   streamRecords: 86,
-  /** A revision of the settings, and the virtual hosts that it removes. Needs feature level 6. */
+  /** A revision of the settings, and the virtual hosts that it removes. */
   settingsRemovingHosts: 95,
-  /** Nothing is left of a removed virtual host. Needs feature level 6. */
+  /** Nothing is left of a removed virtual host. */
   hostRemoved: 96,
-  /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
+  /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. */
   localImportEnd: 100,
-  /** Moves the dispatch ranges of queues. The first such entry enables the ranges. Needs feature level 9. */
+  /** Moves the dispatch ranges of queues. The first such entry enables the ranges. */
   rangeStarts: 140,
-  /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. Needs feature level 9. */
+  /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. */
   forgetIds: 160,
   /** An operator pauses or resumes a link. Needs feature level 11. */
   pauseLink: 170,
@@ -89,10 +89,10 @@ export type SequencedType = (typeof commandType)[
  * counting a delivery. `return`: the client is gone or has unsubscribed; no delivery is counted, but the next one is
  * marked as a redelivery.
  *
- * From feature level 5 on: `remove`: like `discard`, with the index of a `LeaveReason`. `lose`: the delivery that the
+ * `remove`: like `discard`, with the index of a `LeaveReason`. `lose`: the delivery that the
  * next group counts has ended with a lost connection.
  *
- * From feature level 8 on: `postpone`: like `return`, and the next delivery waits for the time in the command.
+ * `postpone`: like `return`, and the next delivery waits for the time in the command.
  */
 export const outcomeCode = {
   ack: 0,

@@ -22,7 +22,7 @@ export interface ImportedMessage extends NewMessage {
   readonly topic: string | null;
   /** The topic to which it was sent, if it is a dead letter or in the queue of a virtual topic. Not for schedules. */
   readonly originalTopic?: string;
-  /** `queue` is a topic, and only these linked brokers get the message. It needs feature level 6, and `hasLinked`. */
+  /** `queue` is a topic, and only these linked brokers get the message. It needs `hasLinked`. */
   readonly forLinks?: readonly string[];
   readonly timestampMs: number;
   /** Number of counted deliveries. */

@@ -37,14 +37,11 @@ const kind = {
   bind: 7,
   bindTopic: 8,
   interests: 9,
-  /** Needs feature level 3. */
   bindExclusive: 50,
-  /** An `endSeries` with `isDoubtful`. Needs feature level 6. */
+  /** An `endSeries` with `isDoubtful`. */
   endDoubtfulSeries: 60,
-  /** This kind and the next need feature level 7. */
   beginForwardQueues: 115,
   route: 116,
-  /** Needs feature level 8. */
   founding: 135,
 } as const;
 

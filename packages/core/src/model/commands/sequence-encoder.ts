@@ -88,7 +88,7 @@ export interface HeldBelow {
 
 /**
  * Returns the messages that the sequence's node holds to their queues. `gone`: its process has ended, and so its clients
- * are disconnected. `heldBelow` needs feature level 9.
+ * are disconnected.
  */
 export function writeLeaseExpiry(
   out: ByteWriter,

@@ -49,7 +49,7 @@ export function originOfRun(run: string): string {
   return run.slice(0, 16);
 }
 
-/** See `StreamOffsets.joinHistoriesAfter`. Needs feature level 7. */
+/** See `StreamOffsets.joinHistoriesAfter`. */
 export function joinHistoriesCommand(position: number): Uint8Array {
   return recordCommand(recordChange.join, [position]);
 }

@@ -16,7 +16,7 @@ export const committedTopicIdsMax = 20_000;
 
 /**
  * Replaces the position of a duplicate's original if the master does not find it in `committedTopicIds`. No transaction
- * can have this position. Needs feature level 4.
+ * can have this position.
  */
 export const unknownOriginal = 1;
 

@@ -24,8 +24,8 @@ export interface DiskUsage {
 
 /** What a member tells the leader about its disk. `freeBytes` includes the reserve. */
 export interface DiskMeasurement extends DiskUsage {
-  /** The free space that the member needs to go on with the log until records are released. Absent in 0.9.0. */
-  readonly drainBytes?: number;
+  /** The free space that the member needs to go on with the log until records are released. */
+  readonly drainBytes: number;
 }
 
 /** The disk space that the node may use, as of the latest check, in bytes. */

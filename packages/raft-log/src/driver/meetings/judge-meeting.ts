@@ -1,4 +1,3 @@
-import { Majorities } from '../../node/index.ts';
 import { encodeHistory, findDivergence } from '../history.ts';
 import type { History } from '../history.ts';
 import { configurationLevel, explainLevelRefusal } from '../levels.ts';
@@ -113,14 +112,9 @@ function refuseNonPeer(own: OwnSide, hello: PeerHello): HelloRefusal {
  * node that was added at entry 30.
  */
 function provesRemoval(own: OwnSide, { hello, history }: RefusalMeeting): boolean {
-  if (!areOfOneCluster(own.local, hello)) return false;
-  if (hello.condition === undefined || history === null) {
-    // A node of version 0.6 or earlier also sends this refusal when it was removed itself, so one refusal proves nothing.
-    const refusers = [...own.refusers, hello.node];
-    return own.configuration !== null && !new Majorities(own.configuration).agree((id) => !refusers.includes(id));
-  }
+  if (!areOfOneCluster(own.local, hello) || history === null) return false;
   if (own.hasCaughtUp && hasCommittedOwnConfiguration(history, own)) return true;
-  if (hello.condition.role !== 'leader') return false;
+  if (hello.condition?.role !== 'leader') return false;
   // The peer leads. If its term is this node's or a later one, its log has the entry that added this node, so a later
   // entry must have removed this node. If the histories contradict each other, their terms can't be compared, and the
   // side with the leader goes on (ADR 0025).

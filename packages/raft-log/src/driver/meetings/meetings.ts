@@ -40,14 +40,13 @@ export class Meetings {
 
   #describeOwnSide(): OwnSide {
     const { storage, members, history, options, raft } = this.#context;
-    const { localIdentity, restoredMembers, membership } = this.#parts;
+    const { localIdentity, restoredMembers } = this.#parts;
     const status = raft?.status;
     const { term, standing } = status ?? storage.recovered.hardState;
     const inUse = status?.configuration ?? storage.recovered.configurations.at(-1);
     return {
       local: localIdentity,
       identity: storage.identity ?? {},
-      configuration: members.configuration,
       configurationIndex: inUse?.index ?? 0,
       members: members.members.map(({ id }) => id),
       history,
@@ -56,7 +55,6 @@ export class Meetings {
       hasCaughtUp: standing === 'voter',
       formerClusters: options.formerClusters?.() ?? [],
       awaited: restoredMembers.awaited,
-      refusers: membership.refusers,
     };
   }
 

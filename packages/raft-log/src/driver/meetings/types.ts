@@ -12,8 +12,6 @@ export interface OwnSide {
   readonly local: LocalIdentity;
   /** As stored; empty on a node without an identity. */
   readonly identity: TakeoverIdentity;
-  /** The configuration in use; null: it has none yet. */
-  readonly configuration: Configuration | null;
   readonly configurationIndex: number;
   /** The members of that configuration. Without one: the configured members. */
   readonly members: readonly NodeId[];
@@ -26,8 +24,6 @@ export interface OwnSide {
   readonly formerClusters: readonly string[];
   /** See `RestoredMembers.awaited`. */
   readonly awaited: readonly NodeId[];
-  /** The nodes that have refused it as removed since it last had a leader. */
-  readonly refusers: readonly NodeId[];
 }
 
 /** A node of this broker has proved who it is. */
@@ -45,7 +41,7 @@ export interface HelloMeeting {
 export interface RefusalMeeting {
   readonly type: 'refusal';
   readonly hello: PeerHello;
-  /** Versions before 0.4 send none. */
+  /** Null: the refusal lacks it, and proves nothing. */
   readonly history: History | null;
 }
 

@@ -119,11 +119,6 @@ export class MembershipDriver {
     return members.removed || (raft?.leader === null && this.#believedRefusals.length > 0);
   }
 
-  /** See `OwnSide.refusers`. */
-  get refusers(): readonly NodeId[] {
-    return [...this.#refusals.keys()];
-  }
-
   get #believedRefusals(): readonly RemovalRefusal[] {
     return [...this.#refusals.values()].filter(({ isBelieved }) => isBelieved);
   }

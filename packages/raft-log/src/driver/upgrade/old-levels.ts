@@ -23,11 +23,16 @@ export function isUnusedLog({ snapshotIndex, lastIndex, terms }: RecoveredLog): 
   return snapshotIndex === 0 && lastIndex <= terms.length;
 }
 
-/** Call it for a node that holds the level. Throws if this program cannot serve at that level. */
+/** The node holds a feature level at which this program cannot serve. */
+export class HeldLevelError extends Error {
+  override readonly name = 'HeldLevelError';
+}
+
+/** Call it for a node that holds the level. @throws HeldLevelError */
 export function checkHeldLevel(recovered: RecoveredLog, floor: number): void {
   const level = recovered.configurations.at(-1)?.configuration.level ?? 1;
   if (level >= floor || isUnusedLog(recovered)) return;
-  throw new Error(
+  throw new HeldLevelError(
     `this node holds feature level ${level}, and this version needs level ${floor}: end the hold (LOCKSTEP_HOLD_FEATURE_LEVEL or cluster.holdFeatureLevel), after which the old version refuses the data, or start the old version again`,
   );
 }

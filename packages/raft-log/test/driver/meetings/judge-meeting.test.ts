@@ -8,7 +8,6 @@ import type { HelloMeeting, OwnSide, MeetingVerdict } from '../../../src/driver/
 import { encodeHello, nonceBytes, parseHandshakeFrame } from '../../../src/driver/peers/peer-hello.ts';
 import type { NodeCondition, PeerHello } from '../../../src/driver/peers/peer-hello.ts';
 import { formersMax } from '../../../src/driver/standby/takeover-notice.ts';
-import { configurationOf } from '../../../src/node/index.ts';
 import { plainSide } from './own-side.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
@@ -28,7 +27,6 @@ const upTo = (index: number, term = 3): History => ({ last: { index, term }, sta
 /** Node b of the cluster x, with the committed configuration of entry 20. */
 const member: OwnSide = {
   ...plainSide(helloOf(b, 'x')),
-  configuration: configurationOf([a, b, c]),
   configurationIndex: 20,
   members: [a, b, c],
   history: upTo(25),
@@ -64,8 +62,6 @@ t.test('a removal is believed only from a later configuration', async (t) => {
   t.ok(believes(learner, { role: 'leader' }, upTo(30, 4)));
   t.notOk(believes({}, {}, upTo(30, 2)), 'a contradicting history');
   t.ok(believes({}, { role: 'leader' }, upTo(30, 2)));
-  t.notOk(believes({}, null, upTo(30)), 'one node of version 0.6');
-  t.ok(believes({ refusers: [c] }, null, upTo(30)));
 });
 
 t.test('silence ends the hold of a voter without a leader, and no other', async (t) => {

@@ -7,7 +7,6 @@ export function plainSide(local: LocalIdentity): OwnSide {
   return {
     local,
     identity: {},
-    configuration: null,
     configurationIndex: 0,
     members: [local.node],
     history: { last: { index: 0, term: 0 }, starts: [] },
@@ -16,7 +15,6 @@ export function plainSide(local: LocalIdentity): OwnSide {
     hasCaughtUp: true,
     formerClusters: [],
     awaited: [],
-    refusers: [],
   };
 }
 
