@@ -32,5 +32,7 @@ export class HeldLevelError extends Error {
 export function checkHeldLevel(recovered: RecoveredLog, floor: number): void {
   const level = recovered.configurations.at(-1)?.configuration.level ?? 1;
   if (level >= floor || isUnusedLog(recovered)) return;
-  throw new HeldLevelError(`this node holds feature level ${level}, and this version needs level ${floor}`);
+  throw new HeldLevelError(
+    `this node holds feature level ${level}, and this version needs level ${floor}: end the hold (LOCKSTEP_HOLD_FEATURE_LEVEL or cluster.holdFeatureLevel), after which the old version refuses the data, or start the old version again`,
+  );
 }
