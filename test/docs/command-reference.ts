@@ -27,6 +27,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
     'delete',
     'jobs',
   ],
+  '[Decide XA branches](../clients/xa.md#branches-in-doubt)': ['xa'],
   '[Change the settings](../operate/settings.md)': [
     'settings',
     'users',

@@ -39,6 +39,7 @@ import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
 import { visibleStatus } from './hosts/host-view.ts';
 import { hideTemporarySecrets } from './visible.ts';
 import { addHostRoutes } from './routes/hosts.ts';
+import { addBranchRoutes } from './routes/branches.ts';
 
 export interface AdminOptions {
   /** Null until the node has started; until then only `/healthz` reports success. */
@@ -182,6 +183,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addClientRoutes(nodeServer);
     addBackupRoutes(nodeServer, options.settings);
     addTimeRoutes(nodeServer);
+    addBranchRoutes(nodeServer);
     if (options.settings !== undefined) addSettingsRoutes(nodeServer, options.settings);
     addLinkRoutes(nodeServer);
     addPublishRoutes(nodeServer);

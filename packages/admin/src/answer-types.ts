@@ -9,6 +9,7 @@ export type {
   ClusterMemberStatus,
   ConnectionView,
   ScheduleView,
+  XaBranchView,
   Explanation,
   FiguresEvent,
   FiguresSample,

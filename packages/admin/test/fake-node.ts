@@ -244,6 +244,8 @@ export class FakeNode implements RunningNode {
     find: () => Promise.reject(new Error('a node without a broker has no settings')),
   };
 
+  readonly branches: OperatorServices['branches'] = { list: () => [], decide: async () => ({ done: true }) };
+
   readonly schedules: OperatorServices['schedules'] = {
     list: async () => [
       {

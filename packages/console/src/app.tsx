@@ -27,6 +27,7 @@ import { Notices } from './parts/notices.tsx';
 import { route } from './route.ts';
 import type { Route } from './route.ts';
 import { brokerStatus } from './standing.ts';
+import { BranchesPage } from './pages/branches.tsx';
 
 /** Pages by their name in the URL. */
 const pages: Readonly<Record<string, () => JSX.Element>> = {
@@ -38,6 +39,7 @@ const pages: Readonly<Record<string, () => JSX.Element>> = {
   topics: Topics,
   subscriptions: Subscriptions,
   schedules: SchedulesPage,
+  xa: BranchesPage,
   connections: Connections,
   links: LinksPage,
   users: Users,

@@ -26,6 +26,7 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
   subscriptions: topics,
   dsub: topics,
   schedules: { title: 'Schedules', path: 'docs/clients/schedules.md#named-schedules' },
+  xa: { title: 'XA transactions', path: 'docs/clients/xa.md#branches-in-doubt' },
   connections: { title: 'Flow control', path: 'docs/clients/flow-control.md' },
   links: { title: 'Networks of brokers', path: 'docs/operate/networks.md' },
   users: { title: 'Security', path: 'docs/operate/security.md' },

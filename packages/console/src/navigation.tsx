@@ -33,6 +33,7 @@ const entries: readonly ShownEntry[] = [
   { page: 'exchanges', title: 'Exchanges', icon: 'exchanges', single: 'exchange' },
   { page: 'subscriptions', title: 'Durable subscriptions', icon: 'subscriptions', single: 'dsub' },
   { page: 'schedules', title: 'Schedules', icon: 'schedules', isForHostAdministrators: true },
+  { page: 'xa', title: 'XA branches', icon: 'branches', isForAdministrators: true },
   { page: 'connections', title: 'Connections', icon: 'connections' },
   { page: 'links', title: 'Network', icon: 'links', isOfBroker: true },
   { page: 'users', title: 'Users', icon: 'users', isForAdministrators: true },

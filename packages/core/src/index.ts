@@ -279,3 +279,5 @@ export type {
   BranchView,
   OperatorAction,
 } from './model/branches.ts';
+export { withoutRoute } from './model/destinations/topic-route.ts';
+export type { HoldingBranch } from './model/status.ts';

@@ -199,7 +199,17 @@ export class StatusReader {
     this.updateTime();
     const { queues, links } = this.#ports.state();
     const dispatch = this.#ports.master()?.describeQueue(name, queues.get(name)?.list.length ?? 0) ?? null;
-    return { ...this.#describe(name, links.describeBound()), ...this.#describeFailures(queues.get(name)), dispatch };
+    const failures = this.#describeFailures(queues.get(name));
+    const prepared = this.#describePrepared(name, dispatch?.settling ?? 0);
+    return { ...this.#describe(name, links.describeBound()), ...failures, ...prepared, dispatch };
+  }
+
+  /** `settling`: the queue's messages that are being settled, which include those that branches hold. */
+  #describePrepared(name: string, settling: number): Pick<QueueDetails, 'branches' | 'preparedSends'> {
+    const { branches: all } = this.#ports.state();
+    const branches = settling === 0 ? [] : all.listHolding(name);
+    const preparedSends = all.amountFor(name)?.messages ?? 0;
+    return { ...(branches.length > 0 && { branches }), ...(preparedSends > 0 && { preparedSends }) };
   }
 
   /**
@@ -207,7 +217,7 @@ export class StatusReader {
    * operator's request. The copies of a message in several queues have one id: `inQueue` chooses among them.
    */
   describeMessage(id: number, inQueue?: string): MessageDetails | null {
-    const { queues, links } = this.#ports.state();
+    const { queues, links, branches } = this.#ports.state();
     for (const { name: destination, list } of queues.values()) {
       if ((inQueue ?? destination) !== destination || !list.find(id)) continue;
       const { position, size, count, notBeforeMs } = list;
@@ -217,7 +227,9 @@ export class StatusReader {
       const group =
         record === null ? null : (readMessage(record, { position, destination, deadLetter }).attributes?.group ?? null);
       const holder = this.#ports.master()?.dispatcher.describeHolder(destination, list) ?? null;
+      const branch = branches.listHolding(destination).find(({ positions }) => positions.includes(position));
       return {
+        ...(branch && { branch: { ...branch, positions: [position] } }),
         position,
         destination,
         size,

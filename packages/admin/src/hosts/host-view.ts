@@ -119,6 +119,7 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
     imports: null,
     comparisons: null,
     clocks: null,
+    branches: null,
     settings: null,
     effects: null,
     hostRemovals: null,

@@ -207,6 +207,27 @@ export function addMemberCommands(program: Command): void {
     .action(async (data: string, flags: RecoverFlags) => (await import('../recover.ts')).recover(data, flags));
 }
 
+const branchCommands = [
+  ['commit', 'commit a prepared branch in place of its transaction manager'],
+  ['rollback', 'roll a prepared branch back in place of its transaction manager'],
+  ['forget', 'remove a branch that an operator has decided, if its transaction manager will never ask'],
+] as const;
+
+function addBranchCommands(program: Command): void {
+  const branches = addJsonCommand(program, 'xa', 'list the unfinished XA branches, or decide one').action(
+    async (flags: StatusFlags) => (await import('./branches.ts')).showBranches(flags),
+  );
+  for (const [name, description] of branchCommands) {
+    branches
+      .command(name)
+      .description(description)
+      .argument('<id>', 'id of the branch, as shown by `lockstep xa`')
+      .action(async (id: string, _flags: StatusFlags, command: Command) =>
+        (await import('./branches.ts')).decideBranch(name, id, command.optsWithGlobals<StatusFlags>()),
+      );
+  }
+}
+
 /** Adds commands that operate on a running broker as a whole. */
 export function addOperatingCommands(program: Command): void {
   addJsonCommand(program, 'backup', 'save the state of a running broker, with all messages, in a file')
@@ -241,6 +262,7 @@ export function addOperatingCommands(program: Command): void {
     .action(async (id: string, _flags: StatusFlags, command: Command) =>
       (await import('./lists.ts')).removeJob(id, command.optsWithGlobals<StatusFlags>()),
     );
+  addBranchCommands(program);
   program
     .command('completion')
     .description('print a script with which a shell completes commands and options')

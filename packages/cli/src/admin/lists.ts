@@ -21,7 +21,7 @@ import type { StatusFlags } from './status.ts';
 type Row = readonly string[];
 
 /** Prints the items at an admin path as a table. `none` is the text for an empty list. */
-function listClients<Item>(
+export function listItems<Item>(
   flags: StatusFlags,
   path: string,
   head: Row,
@@ -60,7 +60,7 @@ export interface TopicsFlags extends StatusFlags {
 function missedMessages(flags: StatusFlags): Promise<void> {
   const head = ['topic', 'messages', 'reason', 'cause', 'latest'];
   const none = 'no subscriber has missed messages, not counting those behind a link that was down for over a minute';
-  return listClients<TopicDropView>(flags, 'topic-drops', head, none, (drop) => [
+  return listItems<TopicDropView>(flags, 'topic-drops', head, none, (drop) => [
     drop.topic,
     String(drop.messages),
     drop.reason,
@@ -72,7 +72,7 @@ function missedMessages(flags: StatusFlags): Promise<void> {
 export function topics(flags: TopicsFlags): Promise<void> {
   if (flags.missed === true) return missedMessages(flags);
   const head = ['topic', 'subscribers', 'waiting', 'size', 'dropped', 'in/s', 'out/s', 'queues'];
-  return listClients<TopicView>(flags, 'topics', head, 'no topic has subscribers', (topic) => [
+  return listItems<TopicView>(flags, 'topics', head, 'no topic has subscribers', (topic) => [
     topic.name,
     String(topic.consumers),
     String(topic.waitingMessages),
@@ -86,7 +86,7 @@ export function topics(flags: TopicsFlags): Promise<void> {
 
 export function consumers(flags: StatusFlags): Promise<void> {
   const head = ['destination', 'connection', 'node', 'client', 'unsettled', 'waiting'];
-  return listClients<SubscriptionView>(flags, 'subscriptions', head, 'there are no subscriptions', (subscription) => [
+  return listItems<SubscriptionView>(flags, 'subscriptions', head, 'there are no subscriptions', (subscription) => [
     subscription.destination,
     subscription.connection,
     subscription.node,
@@ -141,7 +141,7 @@ function differenceText(ms: number): string {
 /** Shows each node's clock, and how far the broker's time is ahead of it. */
 export async function clocks(flags: ClockFlags): Promise<void> {
   const head = ['node', 'role', 'clock', "broker's time", 'broker is'];
-  await listClients<ClockView>(flags, 'clocks', head, 'no node answered', ({ node, isMaster, clockMs, brokerMs }) => [
+  await listItems<ClockView>(flags, 'clocks', head, 'no node answered', ({ node, isMaster, clockMs, brokerMs }) => [
     node,
     isMaster ? 'master' : '',
     formatTimestamp(clockMs),

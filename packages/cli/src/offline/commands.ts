@@ -94,7 +94,7 @@ export function addOfflineCommands(program: Command): void {
     .description('write all messages of a stopped node’s data directory to a file, as lines of JSON')
     .argument('<data>', 'the data directory')
     .argument('<file>', 'the new file; - for standard output')
-    .option('--partial', 'omit damaged data instead of refusing the export')
+    .option('--partial', 'omit damaged data and prepared XA branches instead of refusing the export')
     .option('--from-entry <number>', 'only the messages that were stored from this entry of the log on')
     .option('--json', 'print one line of JSON')
     .action(async (data: string, file: string, flags: ExportFlags) => {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { inspectCommand } from '@lockstep/core';
+import { inspectCommand, isUndecided } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import { exportBlocks } from '@lockstep/node';
 import {
@@ -24,7 +24,7 @@ import { discardedText, formatCount } from './texts.ts';
 
 export interface ExportFlags {
   readonly json?: boolean;
-  /** Omits lost messages instead of refusing the export. */
+  /** Omits lost messages and prepared XA branches instead of refusing the export. */
   readonly partial?: boolean;
   /** Omits messages that were stored before this entry of the log. */
   readonly fromEntry?: string;
@@ -42,6 +42,8 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   const fromEntry = readEntry(flags.fromEntry ?? '1');
   const survey = { ...(await surveyOfflineData(data, flags.json === true, fromEntry)), fromEntry };
   requireIntactData(survey, flags);
+  const branches = describeBranches(survey);
+  if (branches !== null && flags.partial !== true) throw branchesError(survey, branches);
   const quiet = flags.json === true;
   let messages: number;
   try {
@@ -66,7 +68,27 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
     );
     return;
   }
-  print(describeExport(survey, messages, path));
+  print(
+    describeExport(survey, messages, path) +
+      (branches === null ? '' : `; it is as if ${branches} had been rolled back`),
+  );
+}
+
+const namedBranchesMax = 20;
+
+/** Names the XA branches that an export cannot hold; null: there are none. */
+function describeBranches({ state }: OfflineData): string | null {
+  const open = [...state.broker.replica.state.branches.open.values()];
+  const ids = open.filter(({ status, sends }) => isUndecided(status) || sends.size > 0).map(({ position }) => position);
+  if (ids.length === 0) return null;
+  const more = ids.length > namedBranchesMax ? ` and ${ids.length - namedBranchesMax} more` : '';
+  return `the prepared XA ${ids.length === 1 ? 'branch' : 'branches'} ${ids.slice(0, namedBranchesMax).join(', ')}${more}`;
+}
+
+function branchesError({ directory }: OfflineData, branches: string): CommandError {
+  const remedy =
+    'start the broker, and let the transaction manager or `lockstep xa` decide; `--partial` exports the rest';
+  return new CommandError(exitCodes.failed, `${directory} has ${branches}, which an export cannot hold: ${remedy}`);
 }
 
 function lossesOf({ damages }: OfflineData): OfflineData['damages'] {

@@ -9,6 +9,7 @@ const drawings = {
   queues: 'M2 4h12M2 8h12M2 12h8',
   topics: 'M8 8h.01M5 5a4.2 4.2 0 0 0 0 6M11 5a4.2 4.2 0 0 1 0 6M3 3a7 7 0 0 0 0 10M13 3a7 7 0 0 1 0 10',
   subscriptions: 'M4 2.5h8v11l-4-3-4 3z',
+  branches: 'M2 8h4M6 8l3-4h5M6 8l3 4h5',
   schedules: 'M2.5 3.5h11v10h-11zM2.5 6.5h11M5.5 2v2.5M10.5 2v2.5',
   connections: 'M6 2v4M10 2v4M4 6h8v2a4 4 0 0 1-8 0zM8 12v2',
   links: 'M4 6a2 2 0 1 0 0-4 2 2 0 0 0 0 4zM12 14a2 2 0 1 0 0-4 2 2 0 0 0 0 4zM5.5 5.5l5 5',

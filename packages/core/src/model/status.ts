@@ -102,6 +102,13 @@ export interface BoundMessageDetails {
   readonly bytes: number;
 }
 
+/** A prepared branch, with the messages of one queue that it has acknowledged. */
+export interface HoldingBranch {
+  readonly id: number;
+  readonly preparedMs: number;
+  readonly positions: readonly number[];
+}
+
 /** Details of a queue that explain why its messages move or do not. */
 export interface QueueDetails extends TrafficRates, QueueFailures {
   readonly name: string;
@@ -110,6 +117,10 @@ export interface QueueDetails extends TrafficRates, QueueFailures {
   readonly delayed?: number;
   /** Those of its messages that are bound to links. */
   readonly bound: readonly BoundMessageDetails[];
+  /** The prepared branches that have acknowledged some of its messages, oldest first; absent: none. */
+  readonly branches?: readonly HoldingBranch[];
+  /** The messages that prepared branches will add to it; absent: none. */
+  readonly preparedSends?: number;
   readonly bytes: number;
   /** True if this replica knows the queue: it has messages, or has had some since the process began. */
   readonly known: boolean;
@@ -250,6 +261,8 @@ export interface MessageDetails {
   /** How many of them have ended with a lost connection; absent in replies of older nodes. */
   readonly lostConnections?: number;
   readonly deadLetter: DescribedDeadLetter | null;
+  /** The prepared branch that has acknowledged it; absent: none. */
+  readonly branch?: HoldingBranch;
   /** The message must not be delivered before this time; 0: no restriction. */
   readonly notBeforeMs: number;
   /** Its group (`MessageAttributes.group`), if its record is in memory; null: none or unknown. */

@@ -16,6 +16,7 @@ import { QueueService } from './queue-service.ts';
 import type { QueueWork } from './queue-work.ts';
 import { SettingsService } from './settings-service.ts';
 import { StatisticsService } from './statistics-service.ts';
+import { BranchService } from './branch-service.ts';
 
 /** Services for operators, available on every node. `work` must be notified when entries are applied. */
 export interface AdminServices {
@@ -25,6 +26,7 @@ export interface AdminServices {
   readonly backups: BackupService;
   readonly clocks: ClockService;
   readonly schedules: ScheduleService;
+  readonly branches: BranchService;
   readonly effects: EffectService;
   readonly hostRemovals: HostRemovals;
   readonly imports: ImportService;
@@ -93,6 +95,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     comparisons,
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
+    branches: new BranchService(common),
     clocks: new ClockService(common),
     effects,
     hostRemovals,

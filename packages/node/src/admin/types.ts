@@ -6,6 +6,7 @@ import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { SettingsLoss } from './settings-loss.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { ConnectionRates } from '../watch/session-traffic.ts';
+import type { OperatorAction } from '@lockstep/core';
 
 /** The loss that an operator has seen in a preview (`QueueContents`), and has accepted. */
 export interface ConfirmedLoss {
@@ -307,6 +308,26 @@ export type ImportOutcome =
 export type ScheduleOutcome =
   | { readonly done: true }
   | { readonly done: false; readonly why: 'not-found' | 'busy' | 'no-leader'; readonly reason: string };
+
+/** An unfinished XA branch, as an item of `GET /api/v1/xa`. */
+export interface XaBranchView {
+  readonly id: string;
+  readonly xid: string;
+  readonly user: string | null;
+  readonly clientId: string | null;
+  /** The last two: an operator has decided it, and its manager has not learnt that yet. */
+  readonly state: 'prepared' | 'revived' | 'committed' | 'rolled-back';
+  readonly preparedMs: number;
+  readonly received: readonly { readonly destination: string; readonly messages: number }[];
+  readonly sent: XaBranchView['received'];
+}
+
+export interface BranchDecision {
+  readonly id: string;
+  readonly action: OperatorAction;
+}
+
+export type BranchOutcome = { readonly done: true } | Omit<QueueAdminRefusal, 'messages'>;
 
 export interface QueueStepRequest {
   readonly order: QueueAdminRequest;

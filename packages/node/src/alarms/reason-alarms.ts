@@ -7,7 +7,8 @@ type Harmless =
   | 'the sender or the policy has asked for it'
   | 'it tells what has happened'
   | 'it ends when the clients that cause it read, or are closed with an alarm'
-  | 'the queue that it names has its own reasons';
+  | 'the queue that it names has its own reasons'
+  | 'the branch that it names has its own alarm';
 
 const ofConsumers = ['consumer-stuck', 'consumers-slow'] as const;
 
@@ -78,6 +79,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   missed: 'it tells what has happened',
   'lost-connections': 'it tells what has happened',
   'output-full': 'it ends when the clients that cause it read, or are closed with an alarm',
+  prepared: 'the branch that it names has its own alarm',
   stored: 'the queue that it names has its own reasons',
 };
 

@@ -54,6 +54,8 @@ export type AlarmCode =
   | 'dead-letters'
   | 'counts-differ'
   | 'duplicate-window'
+  | 'xa-in-doubt'
+  | 'xa-revived'
   | 'clock-jump'
   | 'clock-differs'
   | 'event-loop'

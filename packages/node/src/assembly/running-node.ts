@@ -27,6 +27,7 @@ import type { BrokerHistory } from '../history/broker-history.ts';
 import type { TopicDrops, TopicDropView } from '../watch/topic-drops.ts';
 import type { TrafficCounts, TrafficTimes } from '../watch/traffic.ts';
 import type { HostLimits } from '../limits/host-limits.ts';
+import type { BranchService } from '../admin/branch-service.ts';
 
 /** One node of a logical broker, as the program uses it. */
 export interface RunningNode {
@@ -99,6 +100,8 @@ export interface OperatorServices {
   readonly clocks: Pick<ClockService, 'list' | 'set'>;
   /** Messages that are sent repeatedly. */
   readonly schedules: Pick<ScheduleService, 'list' | 'remove'>;
+  /** XA branches that are not finished. */
+  readonly branches: Pick<BranchService, 'list' | 'decide'>;
   /** The settings of the broker. */
   readonly settings: Pick<
     SettingsService,

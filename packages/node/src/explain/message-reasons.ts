@@ -8,6 +8,7 @@ import type { Reason, MessageTrace } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatQuantity } from './wording.ts';
 import { readMessage, readMessageOrigin, splitDeadLetterReason } from '@lockstep/core';
 import type { SchedulePorts } from './delay-reasons.ts';
+import { holdingReason } from './branch-reasons.ts';
 
 const deadLetterCauses: Readonly<Record<string, string>> = {
   'max-deliveries': 'it was returned as often as maxDeliveries allows',
@@ -116,7 +117,8 @@ export function messageReasons(
   }
   reasons.push(...messageDelay(message, input));
   if (message.bound !== null) reasons.push(boundReason(message.bound, 1));
-  if (holder !== null && dispatch !== null) reasons.push(...holderReasons(holder, message, dispatch, input));
+  if (message.branch !== undefined) reasons.push(holdingReason(message.branch, input));
+  else if (holder !== null && dispatch !== null) reasons.push(...holderReasons(holder, message, dispatch, input));
   return [...reasons, ...lostConnectionsReasons(message)];
 }
 

@@ -22,6 +22,7 @@ import { boundReason, lostConnectionsRemedy, runsAloneReasons } from './message-
 import { retryText } from './retry-obstacles.ts';
 import type { Reason } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatList, formatQuantity } from './wording.ts';
+import { preparedReasons } from './branch-reasons.ts';
 
 /** The state of the queue in one line. */
 export function summarizeQueue({ depth, bytes, dispatch, recentFailures }: QueueDetails): string {
@@ -49,6 +50,7 @@ export function queueReasons(queue: QueueWithTrend, input: ExplainInput, nearest
     ...awaitedReason(queue, dispatch, input),
     ...pausedReason(queue),
     ...bound,
+    ...preparedReasons(queue, input),
     ...slowReasons(dispatch, input),
     ...linkReasons(queue.name, dispatch, input, queue.paused),
     ...deliveryLimitReason(dispatch),
@@ -104,7 +106,7 @@ const holderCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-h
 const demandCodes: ReadonlySet<Reason['code']> = new Set(['no-consumer', 'far-consumers', 'far-consumers-lost']);
 
 /** Reasons that do not say why the messages that are due pile up in front of a consumer. */
-const incidentalCodes: ReadonlySet<Reason['code']> = new Set(['delayed', 'link-down']);
+const incidentalCodes: ReadonlySet<Reason['code']> = new Set(['delayed', 'link-down', 'prepared']);
 
 /** Reasons that also apply for moments while consumers work as they should. */
 const workingCodes: ReadonlySet<Reason['code']> = new Set([
@@ -294,8 +296,9 @@ function joiningReason(dispatch: DispatchDetails): readonly Reason[] {
 
 /** No message is ready: all that are due are held by consumers or being settled. */
 function heldReasons(queue: QueueWithTrend, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
-  const { depth } = queue;
-  const { settling, consumers } = dispatch;
+  const { depth, branches = [] } = queue;
+  const { consumers } = dispatch;
+  const settling = branches.reduce((left, { positions }) => left - positions.length, dispatch.settling);
   if (depth === 0 || countDue(dispatch) > 0) return [];
   const holding = consumers.filter(({ messages }) => messages > 0);
   const held = holding.reduce((sum, { messages }) => sum + messages, 0);

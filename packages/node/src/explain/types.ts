@@ -35,6 +35,7 @@ export const reasonCodes = [
   'node-away',
   'unreadable',
   'settling',
+  'prepared',
   'held',
   'bound',
   'left',

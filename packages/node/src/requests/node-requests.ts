@@ -91,6 +91,10 @@ export class NodeRequests extends RequestRouter {
     valueAt('removeJob', isText),
     check.isScheduleOutcome,
   );
+  readonly decideBranch: MasterRequest<[admin.BranchDecision], admin.BranchOutcome> = this.toMaster(
+    valueAt('decideBranch', check.isBranchDecision),
+    check.isBranchOutcome,
+  );
 
   // Clients
 

@@ -182,6 +182,12 @@ export const isQueueView: JsonCheck<admin.QueueAdminView> = withSomeFields<admin
 export const isStreamReading: JsonCheck<StreamReading> = withFields({ readers: isCount, lag: isCount });
 export const isScheduleOutcome: JsonCheck<admin.ScheduleOutcome> = outcomeWith();
 
+export const isBranchDecision: JsonCheck<admin.BranchDecision> = withFields({
+  id: isText,
+  action: either(exactly('commit'), either(exactly('rollBack'), exactly('forget'))),
+});
+export const isBranchOutcome: JsonCheck<admin.BranchOutcome> = outcomeWith();
+
 // Clients
 
 const waitingFields = { waitingMessages: isNumber, waitingBytes: isNumber, droppedMessages: isNumber };

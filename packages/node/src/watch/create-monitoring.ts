@@ -44,6 +44,7 @@ import type { FiguresEvent } from './events.ts';
 import type { NodeDetails } from './node-details.ts';
 import { RateMeter, withoutFirstReading } from './rates.ts';
 import { AccountAlarms } from '../alarms/account-alarms.ts';
+import { branchAlarms } from '../alarms/branch-alarms.ts';
 
 /** Monitoring for operators, available on every node. */
 export interface Monitoring {
@@ -141,6 +142,7 @@ function createAlarms(
       () => parts.hostLimits.findAlarms(broker.master?.admission ?? null),
       () => accounts.check(),
       () => duplicateAlarms(broker),
+      () => branchAlarms(broker),
       () => linkAlarms(links.local),
       () => backlogAlarms(backlogs.local),
       () => endedSubscriptionAlarms(backlogs.endedSubscriptions),

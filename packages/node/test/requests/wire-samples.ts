@@ -87,6 +87,12 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: '{"removeJob":"17"}',
     reply: '{"done":false,"why":"not-found","reason":"there is no job 17"}',
   },
+  decideBranch: {
+    to: 'master',
+    args: [{ id: '17', action: 'commit' }],
+    request: '{"decideBranch":{"id":"17","action":"commit"}}',
+    reply: '{"done":true}',
+  },
   listConnections: {
     to: 'node',
     args: [query],

@@ -11,7 +11,7 @@ function isPermitted(scene: Scene, { route, parameters, body, broker, host }: Ex
   if (!mayUseAdminPort(scene, rights)) return /\/api\/(?:health|aliveness)/.test(route);
   if (!/\/v1\/(?:queues|topics)\/:name/.test(route)) {
     const isOfHost = /\/v1\/(?:connections|jobs|retry)/.test(route);
-    const isLooking = route.startsWith('GET') && !/\/v1\/(?:backup|users|jobs|settings)/.test(route);
+    const isLooking = route.startsWith('GET') && !/\/v1\/(?:backup|users|jobs|xa|settings)/.test(route);
     return isLooking || rights.hasForAll('admin', isOfHost ? host : null);
   }
   // Subscriptions, retained messages and temporary queues have the permissions of their topics or owners.

@@ -31,14 +31,16 @@ export function schedulePositionOf(record: Uint8Array): number {
 
 /**
  * Returns the positions of the records from which the master has made this one, the nearest first: the original of a
- * copy, and the schedule that has sent the message.
+ * copy or of a branch's message, and the schedule that has sent the message.
  */
 export function sourcesOf(record: Uint8Array): readonly number[] {
-  if (record[1] !== commandType.fire && record[1] !== commandType.copy) return [];
+  const type = record[1];
+  if (type !== commandType.fire && type !== commandType.copy && type !== commandType.branchSend) return [];
   const input = new ByteReader();
   input.start(record, 2);
-  const schedule = input.number();
-  return [record[1] === commandType.copy ? input.number() : 0, schedule].filter((position) => position > 0);
+  const [first, second] = [input.number(), input.number()];
+  if (type === commandType.branchSend) return [second];
+  return [type === commandType.copy ? second : 0, first].filter((position) => position > 0);
 }
 
 /** For the message of a transaction, returns the epoch of its sequence; 0: it is one of an import; null: of neither. */

@@ -14,6 +14,7 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { addAmount, subtractAmount } from '../../model/destinations/queue-amounts.ts';
 import type { MessageAmount, QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import type { MessageStore } from '../messages/message-store.ts';
+import type { HoldingBranch } from '../../model/status.ts';
 
 /** The state remembers this many outcomes. All replicas must agree on the number. */
 const outcomesMax = 20_000;
@@ -65,6 +66,14 @@ export class Branches implements BranchReader {
     return [...this.#byPosition.values()].filter(({ host, login, status }) => {
       const isOwn = owner === undefined || (owner.host === host && owner.login === login);
       return isOwn && (isUndecided(status) || isDecidedByOperator(status));
+    });
+  }
+
+  /** The branches that have acknowledged messages of the queue, oldest first. It looks at all branches. */
+  listHolding(queue: string): readonly HoldingBranch[] {
+    return [...this.#byPosition.values()].flatMap(({ position: id, preparedMs, held }) => {
+      const positions = held.flatMap((group) => (group.queue === queue ? group.positions : []));
+      return positions.length === 0 ? [] : [{ id, preparedMs, positions }];
     });
   }
 
