@@ -59,11 +59,18 @@ await t.test('a bean with a database', async (t) => {
   await play(t, shop, twoPhaseSteps, ['the connections', 'the master']);
 });
 
-await t.test('a bean that sends, without `failover:`', async (t) => {
-  const shop = await Shop.open(t, { hasFailover: false, start: startTomee, results: onlyInvoices });
-  await play(t, shop, twoPhaseSteps, ['the connections']);
+await t.test('a kill of TomEE between the phases leaves branches for an operator', async (t) => {
+  const shop = await Shop.open(t, { hasFailover: true, start: startTomee, results: onlyInvoices });
+  const { application, line, recovery } = shop.parts;
+  await Promise.all([line.holdAt('COMMIT'), shop.order('order')]);
+  await application.kill();
+  line.cut();
+  const branches = await recovery.recover();
+  t.equal(branches.length, 2, 'one has the order, and one the invoice');
+  t.strictSame([await shop.drain('orders'), await shop.drain('invoices')], [[], []]);
 });
 
+// Without `failover:`, TomEE's pool keeps the broken connections of a bean that sends.
 await t.test('a bean that only receives, without `failover:`', async (t) => {
   const shop = await Shop.open(t, { hasFailover: false, start: startTomee, results: onlyReceiving });
   await play(t, shop, onePhaseSteps, ['the connections', 'the application']);
