@@ -155,7 +155,12 @@ export const suites: readonly [Suite, ...Suite[]] = [
     slowest: named('federation', 'activemq', 'rabbitmq'),
     env: briefJava,
   }),
-  processSuite('jms', inTest('jms'), { slowest: named('jms', 'oracle'), fileSecondsMax: 1800, env: briefJava }),
+  processSuite('jms', inTest('jms'), {
+    needs: ['console'],
+    slowest: named('jms', 'oracle'),
+    fileSecondsMax: 1800,
+    env: briefJava,
+  }),
   processSuite('upgrade', inTest('upgrade'), {
     needs: ['releases'],
     slowest: inTest('upgrade'),
