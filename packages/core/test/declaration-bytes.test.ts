@@ -48,12 +48,12 @@ function* steps(bench: Bench, collectors: Collector[]): Generator<string> {
   yield 'more removed';
 }
 
-/** Version 0.3.0 produces these: the step, the hash of the log, and the digest of the state. */
+/** Version 0.10.0 produces these: the step, the hash of the log, and the digest of the state. */
 const released: readonly string[] = [
-  'created f10bab00ac32667f 80c69d17440592e8',
-  'replaced aa357920e49de85b 488a1cb459e9092d',
-  'some removed 739632e0ee8fdb0f c1cc39f57ad2ab41',
-  'more removed de964279613d1b70 1b90c34d6b950d90',
+  'created 221c6e9286fd0e8d ed4771aac45f5f44',
+  'replaced 97ea8ff4c9fe2642 ab65661d4d78f505',
+  'some removed 788fd5d97bb42108 c1ace4f5aacdca21',
+  'more removed bc817524874de024 056bf886ad354162',
 ];
 
 t.test('declarations have the same bytes in the log and in snapshots as in the released version', async (t) => {

@@ -51,8 +51,7 @@ export interface ConsumerRequest {
   readonly binding: DeclarationTexts | null;
   /**
    * How the client works through its messages. A session key: it handles one message at a time, across all consumers of
-   * that session. `worker`: it handles several at the same time (`lockstep-worker`). Absent: with `ack:auto`, and below
-   * feature level 8.
+   * that session. `worker`: it handles several at the same time (`lockstep-worker`). Absent: with `ack:auto`.
    */
   readonly client?: SessionKey | 'worker' | undefined;
   /**

@@ -225,7 +225,7 @@ t.test('a node withdraws only what its attachment has reported, and no later del
   t.same(deliveriesTo(bench.rest(), 'a'), [`1:${one + 1}`]);
 });
 
-t.test('below feature level 4, a node that corrects its attachment keeps a later delivery', async (t) => {
+t.test('a node that corrects its attachment keeps a later delivery', async (t) => {
   const bench = new MasterBench();
   const a = bench.node('a');
   a.subscribe(1, queue, 1);
@@ -238,7 +238,7 @@ t.test('below feature level 4, a node that corrects its attachment keeps a later
   a.number--;
   a.settle(1, queue, 'requeue', positions);
   t.same(deliveriesTo(bench.rest(), 'a'), [`1:${positions[0]}! #2`]);
-  a.sendToMaster({ type: 'release', consumer: 1, positions });
+  a.sendToMaster({ type: 'withdraw', consumer: 1, positions });
   t.same(deliveriesTo(bench.rest(), 'a'), []);
 });
 

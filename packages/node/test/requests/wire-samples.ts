@@ -282,7 +282,7 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     to: 'node',
     args: [],
     request: '{"diskUsage":true}',
-    reply: '{"ownBytes":1,"freeBytes":2,"totalBytes":4}',
+    reply: '{"ownBytes":1,"freeBytes":2,"totalBytes":4,"drainBytes":1}',
   },
   closeReplaced: { to: 'node', args: ['key'], request: '{"closeReplaced":"key"}', reply: 'true' },
   lostChannel: { to: 'node', args: ['b' as NodeId], request: '{"lostChannel":"b"}', reply: 'true' },

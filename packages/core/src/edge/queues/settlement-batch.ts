@@ -60,9 +60,10 @@ export class SettlementBatch {
    * otherwise take the client for stalled: the client must work through the lost deliveries before it reaches those
    * that it still holds.
    */
-  #reportLate({ key, isOpen, acknowledges }: QueueSubscription): void {
-    // Even without a timeout of its own: another subscription of the connection may have one.
-    if (isOpen && acknowledges) this.#context.outbox.send({ type: 'settledLate', consumer: key });
+  #reportLate({ key, isOpen, acknowledges, attributes }: QueueSubscription): void {
+    // Another subscription of the connection may have a timeout.
+    const mayBeTimed = acknowledges || (attributes?.ackTimeoutMs ?? 0) > 0;
+    if (isOpen && mayBeTimed) this.#context.outbox.send({ type: 'settledLate', consumer: key });
   }
 
   /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */
