@@ -118,7 +118,7 @@ t.test('clients of all nodes are printed, with the nodes that did not answer', a
   const connections = await lockstep(['connections'], environment);
   t.match(
     connections.stdout,
-    /^b-1-1 +b +127\.0\.0\.1:5000 +ann +1 +2 +0 bytes( +–){6} +stomp\n\nThis list is incomplete: node c did not answer\.$/m,
+    /^b-1-1 +b +127\.0\.0\.1:5000 +ann +1 +2 +0 bytes( +–){7}\n\nThis list is incomplete: node c did not answer\.$/m,
   );
   node.missing = [];
   const consumers = await lockstep(['consumers', '--json'], environment);

@@ -423,3 +423,9 @@ t.test('a frame that does not end is reported, although heart-beats arrive', asy
   t.match(bench.connector.obstacles, [{ kind: 'not-subscribed', cause: /content-length may be wrong/ }]);
   t.same([bench.fetched, bench.lost], [[], []]);
 });
+
+t.test('the bridge answers at once that it cannot locate a message', async (t) => {
+  const bench = await Bench.open('');
+  await bench.say({ type: 'locate', series, number: 3 });
+  t.same(bench.said, [{ type: 'located', series, number: 3, id: null }]);
+});
