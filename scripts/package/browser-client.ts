@@ -11,7 +11,7 @@ const internalNames = `
   finishAll frameEnd frameFor frames freePlace getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded
   hasPlace hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled isConfirmed isCurrent
   isEstablished isFull isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated
-  isRevoked isSettled isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun knowsWorkers lacks
+  isRevoked isSettled isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun lacks
   listen makeRoom markAnswered markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset
   noteChange noteReceived noteSent noteUnconfirmed notify onFailedAttempt onReceipt onSilent openFirst ordinal
   pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection rejectionHeaders renew report
