@@ -304,7 +304,7 @@ t.test('invalid data from an unknown client only closes its connection', async (
     new Uint8Array(100_000).fill(255),
     new Uint8Array([0, 0, 0, 1, 3]),
     encodeText('GET / HTTP/1.1\r\n\r\n'),
-    new Uint8Array([0, 0, 0, 9, 1, 76, 75, 83, 80, 0, 1, 0, 2]),
+    new Uint8Array([0, 0, 0, 9, 1, 76, 75, 83, 80, 0, 2, 0, 2]),
     new Uint8Array([0, 0, 0, 0]),
     new Uint8Array(2),
   ];

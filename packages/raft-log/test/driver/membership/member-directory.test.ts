@@ -70,17 +70,16 @@ t.test('the other members with records are split into holders and witnesses', (t
 
 t.test('a single member replaces its own address in the log by the configured one', (t) => {
   const address = { host: '10.0.0.1', port: 61_619 };
-  const changeOf = (voters: readonly NodeId[], addressInLog: string, listens = true, level = 2): unknown => {
+  const changeOf = (voters: readonly NodeId[], addressInLog: string, listens = true): unknown => {
     const ports = { clock: new ManualClock(), log: silentLogger, setPeers: () => {} };
     const membership = new MemberDirectory({ node: a, configured: [{ id: a, address }], listens }, ports);
-    const configuration = { ...configurationOf(voters), addresses: { a: addressInLog }, level };
+    const configuration = { ...configurationOf(voters), addresses: { a: addressInLog } };
     return findOwnAddressCorrection(membership, { ...statusOf('voter'), configuration: { index: 1, configuration } });
   };
   t.same(changeOf([a], '127.0.0.1:1'), { addresses: { a: '10.0.0.1:61619' } });
   t.equal(changeOf([a], '10.0.0.1:61619'), null);
   t.equal(changeOf([a, b], '127.0.0.1:1'), null, 'other members already use the address in the log');
   t.equal(changeOf([a], '127.0.0.1:1', false), null, 'a node that does not listen needs no address');
-  t.equal(changeOf([a], '127.0.0.1:1', true, 1), null, 'feature level 1 has no membership changes');
   t.end();
 });
 
