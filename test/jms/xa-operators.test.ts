@@ -94,7 +94,7 @@ await t.test('a restore revives a committed branch, which only an operator rolls
   t.match(await lockstep('export', master.data, exported), { code: 1, stderr: `XA branches ${ids.join(', ')}` });
   t.notOk(existsSync(exported));
   for (const { data } of cluster.nodes) rmSync(data, { recursive: true });
-  t.match(await lockstep('restore', backup, '--data', slave.data, '--yes'), { code: 0 });
+  t.match(await lockstep('restore', backup, '--data', slave.data, '--node', slave.id, '--yes'), { code: 0 });
   cluster.revive(slave);
   await until('the alarm', async () => (await run('alarms')).stdout.includes(`XA branches ${ids.join(' and ')} were`));
 
