@@ -175,3 +175,17 @@ t.test("only a delivery that comes back from an earlier connection ends a bean's
   bench.client(xa('begin', 2), acks(earlier, 2), xa('commit', 2));
   t.same(await steps(bench), ['UNSUBSCRIBE']);
 });
+
+t.test('a consumer that acknowledges nothing after a failed branch lets no branch commit, and is closed', async (t) => {
+  const bench = await consuming(10, reconnected);
+  const ids = bench.deliver(['1', '2']);
+  bench.client({ kind: 'KeepAliveInfo' }, xa('begin', 2), xa('end', 2), xa('begin'), send, xa('end'), xa('prepare'));
+  t.same(results(bench), ['ok', 'ok', '100']);
+  await bench.pass(1100);
+  t.same(
+    bench.commands().map(({ kind }) => kind),
+    ['ConsumerControl', 'ConnectionError'],
+  );
+  bench.client(xa('begin', 3), acks(ids, 3), xa('rollback', 3), xa('begin', 4), xa('prepare', 4));
+  t.same(results(bench), ['ok', 'vote 3'], 'a consumer that has acknowledged is not suspect');
+});

@@ -59,6 +59,10 @@ export class JmsConsumers {
     return id === null ? undefined : this.#byKey.get(keyOfId(id))?.consumer;
   }
 
+  list(): readonly JmsConsumer[] {
+    return [...this.#bySubscription.values()];
+  }
+
   get isEmpty(): boolean {
     return this.#byKey.size === 0;
   }

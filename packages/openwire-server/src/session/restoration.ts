@@ -26,11 +26,13 @@ export interface RestorationOptions {
  * No command ends the replay. It is over at the latest when a command arrives that is never a part of it.
  */
 export class Restoration {
+  readonly isReconnect: boolean;
   readonly #options: RestorationOptions;
   readonly #timers = new Set<Timer>();
   #isReplaying: boolean;
 
   constructor(isReconnect: boolean, options: RestorationOptions) {
+    this.isReconnect = isReconnect;
     this.#isReplaying = isReconnect;
     this.#options = options;
   }

@@ -27,6 +27,7 @@ import {
 } from './xa-answers.ts';
 import type { XaDecision } from './xa-answers.ts';
 import { toWireXid, toXidText } from './xids.ts';
+import { SilentConsumers } from './silent-consumers.ts';
 
 /** A branch that is not prepared. It ends with its connection. */
 interface OpenBranch {
@@ -34,6 +35,8 @@ interface OpenBranch {
   readonly transaction: OpenTransaction;
   /** The consumers whose deliveries it acknowledges. They stay open for it, even if the client closes them. */
   readonly consumers: Set<JmsConsumer>;
+  /** Its last command was an END. */
+  hasEnded: boolean;
   /** Null: it has not ended during a replay. */
   probe: ReplayProbe | null;
 }
@@ -57,6 +60,7 @@ export class XaBranches {
   readonly #createTransaction: () => OpenTransaction;
   readonly #open = new Map<string, OpenBranch>();
   readonly #prepared: PreparedBranches;
+  readonly #silent: SilentConsumers;
   /** The branch that has acknowledged each delivery last. */
   readonly #xids = new WeakMap<HeldDelivery, string>();
   /** The numbers of the deliveries of earlier connections that branches have acknowledged. */
@@ -75,6 +79,9 @@ export class XaBranches {
     this.#staleCopies = staleCopies;
     this.#createTransaction = createTransaction;
     this.#prepared = new PreparedBranches(context);
+    this.#silent = new SilentConsumers(context, consumers, () =>
+      [...this.#open.values()].some(({ hasEnded, transaction }) => hasEnded && transaction.acknowledged.size === 0),
+    );
   }
 
   find(id: AnyStructure): OpenTransaction | undefined {
@@ -113,6 +120,7 @@ export class XaBranches {
   acknowledge(ack: Structure<'MessageAck'>, consumer: JmsConsumer, range: readonly HeldDelivery[]): void {
     const branch = this.#open.get(toXidText(ack.transactionId)!)!;
     const own: HeldDelivery[] = [];
+    this.#silent.noteAck(consumer);
     for (const delivery of range) {
       const xid = this.#xids.get(delivery) ?? branch.xid;
       const isOfOther =
@@ -140,6 +148,7 @@ export class XaBranches {
 
   /** Ends the open branches. */
   close(): void {
+    this.#silent.cancel();
     for (const branch of this.#open.values()) {
       branch.probe?.cancel();
       this.#releaseConsumers(branch);
@@ -149,13 +158,23 @@ export class XaBranches {
 
   #begin(command: CommandHead, xid: string): void {
     const { client, limits } = this.#context;
-    if (this.#open.has(xid)) return client.answer(command);
+    const known = this.#open.get(xid);
+    if (known !== undefined) {
+      known.hasEnded = false;
+      return client.answer(command);
+    }
     if (this.#open.size >= limits.transactions && !this.#dropReplayed()) {
       // The client would not learn of a refusal, and could resume the branch without its first part.
       const text = `A connection may have ${limits.transactions} open XA branches (limits.transactions).`;
       return this.#context.end(new JmsRefusal('limit-reached', text));
     }
-    this.#open.set(xid, { xid, transaction: this.#createTransaction(), consumers: new Set(), probe: null });
+    this.#open.set(xid, {
+      xid,
+      transaction: this.#createTransaction(),
+      consumers: new Set(),
+      hasEnded: false,
+      probe: null,
+    });
     client.answer(command);
   }
 
@@ -172,6 +191,7 @@ export class XaBranches {
   /** END never fails, because the client would then not deliver the branch's messages again. */
   #end(command: CommandHead, xid: string): void {
     const branch = this.#open.get(xid);
+    if (branch !== undefined) branch.hasEnded = true;
     if (branch === undefined || !this.#context.restoration.isReplaying) return this.#context.client.answer(command);
     branch.probe ??= new ReplayProbe(this.#context, () => {
       branch.transaction.failure = replayed;
@@ -200,8 +220,10 @@ export class XaBranches {
 
   /** A branch that was open at a reconnect may have lost acknowledgements, also if it has ended afterwards. */
   #findObstacle({ transaction }: OpenBranch): JmsRefusal | null {
-    const mayLackAcks = transaction.mayBeReplayed && transaction.acknowledged.size === 0 && !this.#consumers.isEmpty;
-    return transaction.findObstacle() ?? (mayLackAcks ? acksMayBeLost : null);
+    const obstacle = transaction.findObstacle();
+    if (obstacle !== null || transaction.acknowledged.size > 0) return obstacle;
+    if (transaction.mayBeReplayed && !this.#consumers.isEmpty) return acksMayBeLost;
+    return this.#silent.findObstacle(transaction.sendingSession);
   }
 
   #prepare(command: CommandHead, xid: string): void {
