@@ -3,6 +3,7 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { access } from '../harness/secured-setup.ts';
+import { until } from '../harness/until.ts';
 import { startJava } from './java.ts';
 import { JmsClient, nextText, outcomeOfCall, textsBefore } from './jms-client.ts';
 import { depthAt, failoverUriOf, openWireUriOf, startJmsCluster } from './jms-cluster.ts';
@@ -86,8 +87,8 @@ class Relay {
     return relay;
   }
 
-  async begin(): Promise<XaSession> {
-    return this.#begin(this.name);
+  async begin(branch = this.name): Promise<XaSession> {
+    return this.#begin(branch);
   }
 
   async beginAndEnd(): Promise<XaSession> {
@@ -210,6 +211,21 @@ await t.test('a bean gets an order again while it still works on it, and only th
   await slow.end(relay.name);
   t.equal(await slow.prepare(relay.name), 'XA_RB');
   await relay.checkDone(t);
+});
+
+await t.test('a consumer whose failed branch is not rolled back commits nothing, and is closed', async (t) => {
+  const relay = await Relay.start(t, 'a consumer');
+  const xa = await relay.begin();
+  await relay.reconnect(xa);
+  t.match(await outcomeOfCall(xa.end(relay.name)), /not replayed/);
+  // From here on, the client sends no acknowledgements.
+  await relay.begin('silent');
+  await xa.end('silent');
+  t.equal(await xa.prepare('silent'), 'XA_RB');
+  await until('the client to hear of the close', () => xa.session.client.heard.length > 0);
+  t.match(xa.session.client.heard[0]!.message, /it is closed. Create it again/);
+  t.strictSame([await drain(`${relay.name}.out`), await depthAt(cluster, relay.name)], [[], 1]);
+  await xa.session.client.close();
 });
 
 await t.test('two connections are two resource managers, so a branch never spans two nodes', async (t) => {

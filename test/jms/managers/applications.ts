@@ -66,7 +66,9 @@ export function startRelay({ directory, databaseUrl, uris }: Surroundings): Appl
     '-Dorg.jboss.logging.provider=jdk',
   ];
   const main = ['lockstep.managers.relay.Relay', databaseUrl, ...uris];
-  return new Application(directory, [...quickRecovery, ...logging, classPath, ...main]);
+  // The client puts off the close of a consumer until its transaction ends, even if that waits for a message.
+  const timeout = '-DCoordinatorEnvironmentBean.defaultTimeout=10';
+  return new Application(directory, [...quickRecovery, timeout, ...logging, classPath, ...main]);
 }
 
 export function startSpringBoot({ directory, databaseUrl, uris }: Surroundings): Application {

@@ -76,13 +76,14 @@ public final class Relay {
       manager.begin();
       try {
         enlist(resources);
-        String order = ((TextMessage) orders.receive()).getText();
+        if (!(orders.receive() instanceof TextMessage message)) {
+          throw new JMSException("the consumer has been closed");
+        }
+        String order = message.getText();
         Orders.book(table, order);
         invoices.send(session.createTextMessage(order));
         Orders.check(order);
-        for (XAResource resource : resources) {
-          manager.getTransaction().delistResource(resource, XAResource.TMSUCCESS);
-        }
+        // Without delistResource, Narayana does not roll back a branch whose end has failed.
         manager.commit();
       } catch (RollbackException | IllegalArgumentException failure) {
         System.out.println("the relay goes on after " + failure);
