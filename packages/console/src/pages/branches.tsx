@@ -21,7 +21,9 @@ const stateTexts: Readonly<Record<XaBranchView['state'], string>> = {
 const warning = 'If the transaction manager has decided otherwise, the broker and the database will disagree.';
 
 function amountsText(amounts: XaBranchView['sent'], preposition: string): string {
-  const texts = amounts.map(({ destination, messages }) => `${countText(messages, 'message')} ${preposition} ${destination}`);
+  const texts = amounts.map(
+    ({ destination, messages }) => `${countText(messages, 'message')} ${preposition} ${destination}`,
+  );
   return texts.length === 0 ? 'no messages' : listText(texts);
 }
 
