@@ -76,8 +76,13 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     edits: [
       {
         file: 'core/build/src/master/topics/topic-distribution.js',
-        from: "hasFeature(this.#ports.options, 'confirmedTopics')",
-        to: 'false',
+        from: 'if (this.#isNodeAbsentOrLate())',
+        to: 'if (false)',
+      },
+      {
+        file: 'core/build/src/master/topics/topic-distribution.js',
+        from: 'number = Math.min(number, connection.confirmed);',
+        to: ';',
       },
     ],
     nemeses: ['partition', 'isolate', 'transfer'],
