@@ -76,8 +76,12 @@ export class JmsApplication {
   /** Records an exception of Java that a correct application must not get. Throws any other error. */
   noteRefusal(error: unknown): void {
     if (!(error instanceof JavaException)) throw error;
-    if (this.#state !== 'left' && !this.#context.dialect.isExpectedError(error.message))
-      this.history.add({ type: 'refused', consumer: this.name, reason: String(error) });
+    if (!this.#context.dialect.isExpectedError(error.message)) this.noteWrongAnswer(String(error));
+  }
+
+  /** Any call can fail after `leave`, which closes the connection. */
+  noteWrongAnswer(reason: string): void {
+    if (this.#state !== 'left') this.history.add({ type: 'refused', consumer: this.name, reason });
   }
 
   fail(error: unknown): void {

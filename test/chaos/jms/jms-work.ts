@@ -95,15 +95,13 @@ class Transactions {
     const ask = async (call: 'prepare' | 'commit' | 'rollback', ...expected: readonly string[]): Promise<string> => {
       let answer = '';
       await app.risk(async () => (answer = await xa[call](transaction)));
-      if (!expected.includes(answer))
-        app.history.add({ type: 'refused', consumer: app.name, reason: `${answer} for ${call} of ${transaction}` });
+      if (!expected.includes(answer)) app.noteWrongAnswer(`${answer} for ${call} of ${transaction}`);
       return answer;
     };
     await xa.start(transaction);
     const outcomes = [await outcomeOfCall(fill()), await outcomeOfCall(xa.end(transaction))];
     const failures = outcomes.filter((outcome) => outcome !== 'ok');
-    for (const reason of failures.filter((failure) => !afterFailOver.test(failure)))
-      app.history.add({ type: 'refused', consumer: app.name, reason });
+    for (const reason of failures.filter((failure) => !afterFailOver.test(failure))) app.noteWrongAnswer(reason);
     const vote = failures.length > 0 ? 'XA_RB' : await ask('prepare', 'XA_OK', 'XA_RDONLY', 'XA_RB');
     this.#number++;
     if (vote === 'XA_RDONLY') return;
@@ -112,7 +110,7 @@ class Transactions {
       return app.history.add({ type: 'aborted', transaction });
     }
     app.history.add({ type: 'committing', transaction });
-    await ask('commit', 'XA_OK');
+    if ((await ask('commit', 'XA_OK')) !== 'XA_OK') return;
     app.history.add({ type: 'committed', transaction });
     app.noteStep();
   }
