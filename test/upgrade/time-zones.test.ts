@@ -1,4 +1,6 @@
 /** Version 0.6.0 accepts ambiguous abbreviations as time zones. */
+import { pathToFileURL } from 'node:url';
+
 import { connect } from '@lockstep/client';
 import type { ScheduleView } from '@lockstep/node';
 import t from 'tap';
@@ -9,18 +11,21 @@ import { until } from '../harness/until.ts';
 
 t.setTimeout(0);
 
-const cluster = await ProcessCluster.start({ nodes: 1, launch: { build: await buildReleased('0.6.0') } });
+const build = await buildReleased('0.6.0');
+const releasedClient = new URL('../../client/build/src/index.js', pathToFileURL(build));
+const released = (await import(releasedClient.href)) as { readonly connect: typeof connect };
+const cluster = await ProcessCluster.start({ nodes: 1, launch: { build } });
 t.teardown(async () => cluster.stop(!t.passing()));
 const node = await cluster.settled();
 await cluster.logged(node, /all members support feature level/);
 
-async function schedule(name: string, timeZone: string): Promise<void> {
-  await using client = await connect(cluster.uriOf(node));
+async function schedule(name: string, timeZone: string, open = connect): Promise<void> {
+  await using client = await open(cluster.uriOf(node));
   await client.schedule(name, { destination: '/queue/reports', cron: '0 9 29 2 *', timeZone });
 }
 
 t.test('an ambiguous zone is refused, except in the definition that the broker has', async (t) => {
-  await schedule('old', 'BST');
+  await schedule('old', 'BST', released.connect);
   await cluster.kill(node);
   node.launch = {};
   cluster.revive(node);
