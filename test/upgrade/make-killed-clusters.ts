@@ -34,16 +34,17 @@ async function make(killed: KilledCluster): Promise<void> {
     await fill(master);
     const producer = await RawClient.connected(master.stompPort);
     let sent = 0;
-    const load = setInterval(() => {
-      for (; sent < producer.count('RECEIPT') + inFlightMax; sent++)
-        producer.say(`SEND\ndestination:${loadQueue}\nreceipt:${sent}\n\n${sent}\0`);
-    }, 1);
-    await until('the load', () => producer.count('RECEIPT') >= loadMessages);
+    const sendUntil = async (receipts: number): Promise<void> => {
+      await until(`${receipts} receipts`, () => {
+        for (; sent < producer.count('RECEIPT') + inFlightMax; sent++)
+          producer.say(`SEND\ndestination:${loadQueue}\nreceipt:${sent}\n\n${sent}\0`);
+        return producer.count('RECEIPT') >= receipts;
+      });
+    };
+    await sendUntil(loadMessages);
     await cluster.kill(behind);
-    const goal = sent + loadMessages;
-    await until('messages that only two nodes have', () => producer.count('RECEIPT') >= goal);
+    await sendUntil(sent + loadMessages);
     await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
-    clearInterval(load);
 
     const facts: KilledFacts = { behind: behind.id, confirmed: producer.count('RECEIPT') };
     writeFileSync(join(cluster.directory, 'facts.json'), JSON.stringify(facts));
