@@ -26,7 +26,8 @@ export async function readCounts(
   const running = read('inflightCount');
   return {
     waiting: read('size') - running,
-    delayed: read('delayedCount'),
+    // The broker leaves this key out if no message is delayed.
+    delayed: read('delayedCount') || 0,
     running,
     consumers: read('consumerCount'),
     entered: read('enqueueCount'),
