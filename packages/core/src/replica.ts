@@ -24,7 +24,8 @@ import { StateCommands } from './state/state-commands.ts';
 import type { StreamOffsets } from './state/streams/stream-offsets.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
-import type { BranchReader } from './model/branches.ts';
+import type { BranchReader, BranchView } from './model/branches.ts';
+import { withoutRoute } from './model/destinations/topic-route.ts';
 
 /** A message that is sent again whenever it is due. */
 export interface StoredSchedule {
@@ -126,12 +127,27 @@ export class Replica {
     if (hasOrigin && (mayBeCopy || hasBase)) offsets.skip(this.applied, position - 1, unusedOffsetAt(nowMs));
   }
 
-  /**
-   * Call it for a log that has lost entries or its end: see the status `revived`. The branches lose the messages whose
-   * `records` are lost.
-   */
-  reviveBranches(records: ReadonlySet<number>): void {
-    this.#commands.branches.revive(records);
+  /** Call it for a log that has lost entries or its end: see the status `revived`. */
+  reviveBranches(): void {
+    this.#commands.branches.revive();
+  }
+
+  /** Removes the messages of branches whose `records` are lost. */
+  dropBranchMessages(records: ReadonlySet<number>): void {
+    this.#commands.branches.dropSends(records);
+  }
+
+  /** The branches that are undecided, or still have messages to send. Oldest first. */
+  pendingBranches(): readonly BranchView[] {
+    return this.#state.branches.listPending();
+  }
+
+  /** The messages that branches may still send. They are in no queue, so `messages` does not list them. */
+  branchMessages(): readonly LiveMessage[] {
+    const undelivered = { count: 0, deadLetter: null, notBeforeMs: 0 };
+    return this.pendingBranches()
+      .flatMap(({ sends }) => [...sends.values()])
+      .map((send) => ({ ...send, ...undelivered, destination: withoutRoute(send.destination) }));
   }
 
   get branches(): BranchReader {

@@ -194,7 +194,7 @@ t.test("an operator's decision stays until it is forgotten", async (t) => {
 
 t.test('only an operator rolls a revived branch back', async (t) => {
   const { bench } = prepared();
-  restart(bench, ({ replica }) => replica.reviveBranches(new Set()));
+  restart(bench, ({ replica }) => replica.reviveBranches());
   t.same(deliveries(bench.do(subscribe('o', 1, orders), order('m', 'rollBack'))), []);
   t.equal(statusOf(bench), 'revived');
   t.same(deliveries(decide(bench, 'rollBack')), ['o/1 order again #2']);

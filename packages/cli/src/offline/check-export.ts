@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 
 import { checkDocument, ConfigError } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
-import { isObject } from '@lockstep/kernel';
+import { arrayOf, isCount, isObject } from '@lockstep/kernel';
 import type { ExportFileError } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
@@ -12,7 +12,7 @@ import type { MachinePorts } from './command-ports.ts';
 import { eachExportLine, needsPolicy, readItemSelector } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
 import { ProgressBar } from './progress-bar.ts';
-import { formatCount } from './texts.ts';
+import { describeBranches, formatCount } from './texts.ts';
 
 export interface CheckExportFlags {
   readonly json?: boolean;
@@ -132,8 +132,18 @@ export async function checkExport(
     );
   if (streamItems > 0 && flags.settings !== true && flags.queue === undefined)
     machine.warn(describeNeededPolicies(file));
+  await warnOfBranches(file, machine);
   const settings = flags.settings === true ? await readExportedSettings(file, damages) : null;
   return { file, damages: damages.map(({ line, detail }) => ({ line, detail })), messages, settings };
+}
+
+/** The message lines of a file show the queues as if its prepared XA branches had been rolled back. */
+export async function warnOfBranches(file: string, machine: MachinePorts): Promise<void> {
+  const { branches } = await readHead(file, machine);
+  if (!arrayOf(isCount)(branches) || branches.length === 0) return;
+  machine.warn(
+    `${file} lacks the messages that ${describeBranches(branches)} would send, and has the acknowledged ones: only the restore of an intact backup into an empty node keeps branches`,
+  );
 }
 
 /**

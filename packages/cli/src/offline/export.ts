@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { inspectCommand, isUndecided } from '@lockstep/core';
+import { inspectCommand } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import { exportBlocks } from '@lockstep/node';
 import {
@@ -20,7 +20,7 @@ import { damageJson } from './assess-damage.ts';
 import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { ProgressBar } from './progress-bar.ts';
-import { discardedText, formatCount } from './texts.ts';
+import { describeBranches, discardedText, formatCount } from './texts.ts';
 
 export interface ExportFlags {
   readonly json?: boolean;
@@ -42,7 +42,8 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   const fromEntry = readEntry(flags.fromEntry ?? '1');
   const survey = { ...(await surveyOfflineData(data, flags.json === true, fromEntry)), fromEntry };
   requireIntactData(survey, flags);
-  const branches = describeBranches(survey);
+  const pending = survey.state.broker.replica.pendingBranches().map(({ position }) => position);
+  const branches = pending.length === 0 ? null : describeBranches(pending);
   if (branches !== null && flags.partial !== true) throw branchesError(survey, branches);
   const quiet = flags.json === true;
   let messages: number;
@@ -72,17 +73,6 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
     describeExport(survey, messages, path) +
       (branches === null ? '' : `; it is as if ${branches} had been rolled back`),
   );
-}
-
-const namedBranchesMax = 20;
-
-/** Names the XA branches that an export cannot hold; null: there are none. */
-function describeBranches({ state }: OfflineData): string | null {
-  const open = [...state.broker.replica.state.branches.open.values()];
-  const ids = open.filter(({ status, sends }) => isUndecided(status) || sends.size > 0).map(({ position }) => position);
-  if (ids.length === 0) return null;
-  const more = ids.length > namedBranchesMax ? ` and ${ids.length - namedBranchesMax} more` : '';
-  return `the prepared XA ${ids.length === 1 ? 'branch' : 'branches'} ${ids.slice(0, namedBranchesMax).join(', ')}${more}`;
 }
 
 function branchesError({ directory }: OfflineData, branches: string): CommandError {

@@ -28,6 +28,7 @@ export function findLosses(
   const isLastUnknown = damages.some(
     ({ kind, entries }) => kind === 'record' && entries !== null && entries.to > lastIndex && !messages.has(entries.to),
   );
+  const isEntryLost = state.lost.length > 0 || [...messages].some((position) => position > lastIndex);
   const mayHideDeliveries =
     isEndLost ||
     isLastUnknown ||
@@ -36,7 +37,9 @@ export function findLosses(
     // If a message is to enter a queue that already holds the same record, as after a move, it waits until the master
     // has logged a copy of that record (`PendingCopies`). If the lost entry was such a copy, the master writes the copy
     // again, although a consumer may already have received the lost one.
-    (messages.size > 0 && state.broker.replica.pendingCopies > 0);
+    (messages.size > 0 && state.broker.replica.pendingCopies > 0) ||
+    // Likewise, the lost entry may have sent a message of an XA branch, and so committed that branch.
+    (isEntryLost && state.broker.replica.branchMessages().length > 0);
   return { isEndLost, messages, mayHideDeliveries };
 }
 

@@ -79,7 +79,8 @@ export async function loadOfflineState(
   await reader.close();
   const finder = new RecordFinder(disk, survey);
   const bodiless: LiveMessage[] = [];
-  for (const messages of [broker.replica.messages(), broker.replica.linkRecovery.topicMessages()])
+  const { replica } = broker;
+  for (const messages of [replica.messages(), replica.linkRecovery.topicMessages(), replica.branchMessages()])
     for (const live of messages) if (!(await hasMessage(finder, live.position))) bodiless.push(live);
   await finder.close();
   return {
@@ -137,6 +138,12 @@ async function replayLog(
     if (index % 4096 === 0) onProgress(index - log.firstIndex, log.lastIndex - log.firstIndex + 1);
   }
   return { broker, replay, replacements, earlier };
+}
+
+/** The positions of those `bodiless` messages that XA branches were to send. They are in no queue. */
+export function findLostOfBranches({ broker, bodiless }: OfflineState): ReadonlySet<number> {
+  const prepared = new Set(broker.replica.branchMessages().map(({ position }) => position));
+  return new Set(bodiless.map(({ position }) => position).filter((position) => prepared.has(position)));
 }
 
 /** Returns whether later entries have removed the message of a lost entry from all queues that may have had it. */

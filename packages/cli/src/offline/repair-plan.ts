@@ -7,6 +7,7 @@ import { abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage, LostMessage } from './assess-damage.ts';
 import { findLosses, lacksEnd } from './find-losses.ts';
 import type { OfflineData } from './offline-data.ts';
+import { findLostOfBranches } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
 import { discardedText, formatCount } from './texts.ts';
 
@@ -138,6 +139,7 @@ function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedD
 /** Returns the lost messages that the replay never adds to the state, as far as their destinations are known. */
 function findUnstoredMessages(damages: readonly AssessedDamage[], state: OfflineState): readonly PlacedMessage[] {
   const stored = new Set<number>(state.bodiless.map(({ position }) => position));
+  for (const position of findLostOfBranches(state)) stored.delete(position);
   const destinations = new Map<number, string>();
   for (const { id, queue } of [...damages.flatMap(({ messages }) => messages), ...abandonedMessages(state)])
     if (queue !== null && !stored.has(Number(id))) destinations.set(Number(id), queue);

@@ -30,9 +30,10 @@ import { planRepair } from './repair-plan.ts';
 import type { RepairPlan } from './repair-plan.ts';
 import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import type { OfflinePorts } from './single-member-log.ts';
-import { loadOfflineState } from './offline-state.ts';
+import { findLostOfBranches, loadOfflineState } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
 import { findRepairObstacle, formatDamage } from './damage-advice.ts';
+import { describeBranches } from './texts.ts';
 
 export interface RepairFlags {
   readonly json?: boolean;
@@ -66,6 +67,9 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
   const reason = findRepairObstacle(offlineData);
   if (reason === null && plan.mayHideDeliveries)
     print('all waiting messages get `redelivered:true`, because the lost entries may have shown their delivery');
+  const branches = offlineData.state.broker.replica.pendingBranches().map(({ position }) => position);
+  if (reason === null && plan.mayHideDeliveries && branches.length > 0)
+    print(`the lost entries may have decided ${describeBranches(branches)}: after the start, see \`lockstep xa\``);
   if (reason !== null || flags.yes !== true) {
     report(false, null);
     const hint = reason ?? `\`--yes\` discards the data listed above (${plan.lossText}), and keeps the old files`;
@@ -134,7 +138,7 @@ export async function repairDisk(
       { disk, clock, random, log: silentLogger },
       createRecoveryMachine(clock, { ...losses, mayBeCopy: true }),
     );
-  else if (mayHideDeliveries || affectsLinks)
+  else if (mayHideDeliveries || affectsLinks || findLostOfBranches(state).size > 0)
     await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
   await discardLostMessages(disk, survey, state, plan, ports);
   await conclude(plan);

@@ -46,3 +46,11 @@ export function formatBytes(bytes: number): string {
 export function describeFullHost(host: string, bytes: number, maxBytes: number): string {
   return `virtual host ${host} has ${formatBytes(bytes)}, more than its maxBytes of ${formatBytes(maxBytes)}, and refuses SENDs: consume its messages, or raise the limit with \`lockstep hosts set\``;
 }
+
+const namedBranchesMax = 20;
+
+/** Names one or more XA branches by their positions. */
+export function describeBranches(ids: readonly number[]): string {
+  const more = ids.length > namedBranchesMax ? ` and ${ids.length - namedBranchesMax} more` : '';
+  return `the prepared XA ${ids.length === 1 ? 'branch' : 'branches'} ${ids.slice(0, namedBranchesMax).join(', ')}${more}`;
+}

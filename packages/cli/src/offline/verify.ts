@@ -7,6 +7,7 @@ import { NewerFormatError } from '@lockstep/raft-log';
 
 import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
+import { findLostOfBranches } from './offline-state.ts';
 import { damageJson, abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
 import { adviseOnDamage, formatDamage, hasOnlyTornWrites, uncutText } from './damage-advice.ts';
@@ -93,9 +94,11 @@ function countReadableMessages({ state }: OfflineData): { readonly messages: num
   const queues = status.queues();
   const queued = queues.reduce((sum, { depth }) => sum + depth, 0);
   const scheduled = replica.listSchedules().length;
-  // Topic messages that wait for linked brokers are in neither number, so their lost records are not subtracted.
+  // The messages of XA branches, and topic messages that wait for linked brokers, are in neither number. So their lost
+  // records are not subtracted.
+  const ofBranches = findLostOfBranches(state);
   const forwardedTopics = new Set(Array.from(replica.linkRecovery.topicMessages(), ({ destination }) => destination));
-  const lost = state.bodiless.filter(({ destination }) => !forwardedTopics.has(destination)).length;
+  const lost = state.bodiless.filter(({ position, destination }) => !forwardedTopics.has(destination) && !ofBranches.has(position)).length;
   return { messages: queued + scheduled - lost, queues: queues.length };
 }
 

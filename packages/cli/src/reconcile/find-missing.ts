@@ -43,6 +43,8 @@ export interface LogDifference {
   readonly messages: readonly MissingMessage[];
   /** The number of missing messages whose records are in none of the sources. */
   readonly unreadable: number;
+  /** The positions of the log's prepared XA branches that the broker lacks. No import can bring them. */
+  readonly branches: readonly number[];
   /** Whether the broker has had the declaration that the log makes at this position. */
   readonly hasHad: (position: number) => boolean;
   /**
@@ -151,7 +153,10 @@ export class MissingMessages {
     const had = { own, others, runs, imported, isExact };
     const { messages, unreadable, positions } = await this.#select(log, had, shared);
     const { state } = log.replica;
-    const lacking = toLacking(state, [...unreadable, ...log.abandoned], positions);
+    // The messages of prepared branches are not imported, so a later log that has their commit must still bring them.
+    const prepared = log.replica.branchMessages().map(({ position }) => position);
+    const lacking = toLacking(state, [...unreadable, ...log.abandoned, ...prepared], positions);
+    const branches = log.replica.pendingBranches().map(({ position }) => position).filter((position) => !isOwn(position));
     const extent = {
       ...reach,
       holes: log.holes,
@@ -162,7 +167,7 @@ export class MissingMessages {
     const isComplete = unreadable.length + log.holes.length + log.abandoned.length === 0;
     if (isComplete) for (const older of inherited) this.#add(older);
     this.#add(extent);
-    return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad, isOwn };
+    return { log, shared: shared.position, messages, unreadable: unreadable.length, branches, hasHad, isOwn };
   }
 
   #add(extent: LogExtent): void {

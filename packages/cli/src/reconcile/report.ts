@@ -9,7 +9,7 @@ import {
 } from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
 
-import { formatCount } from '../offline/texts.ts';
+import { describeBranches, formatCount } from '../offline/texts.ts';
 import type { BrokerView } from './broker-view.ts';
 import { byLatestEnd, isMajority } from './compare-logs.ts';
 import type { LogDifference } from './find-missing.ts';
@@ -50,6 +50,8 @@ export interface ReconcileReport {
   readonly lostEntries: number;
   /** The number of messages in transactions that may have lost a part with the entries that `lostEntries` counts. */
   readonly incomplete: number;
+  /** The prepared XA branches of the sources that are not imported. */
+  readonly branches: readonly number[];
   /** Members whose logs may have further confirmed messages. */
   readonly absent: readonly string[];
 }
@@ -109,6 +111,7 @@ export function makeReport(
     unreadable: sum(({ unreadable }) => unreadable),
     lostEntries,
     incomplete: sum(({ log, shared }) => log.abandoned.filter((position) => position > shared).length),
+    branches: latest.flatMap(({ branches }) => branches),
     absent: [...new Set(absent)].toSorted(),
   };
 }
@@ -133,7 +136,7 @@ function listed(lines: readonly string[]): readonly string[] {
 export function describeDetails(report: ReconcileReport): readonly string[] {
   const { queues, declared, leftOut, outdated, doubtful, unreadable, lostEntries, incomplete, absent } = report;
   const messages = (count: number): string => formatCount(count, 'message');
-  const { otherBrokers, descendants } = report;
+  const { otherBrokers, descendants, branches } = report;
   const notes = [
     otherBrokers.length > 0 && `warning: sources belong to another broker: ${formatList(otherBrokers)}`,
     descendants.length > 0 &&
@@ -147,6 +150,8 @@ export function describeDetails(report: ReconcileReport): readonly string[] {
     lostEntries > 0 &&
       `still missing: ${formatCount(lostEntries, 'log entr', 'y', 'ies')} that none of these nodes has`,
     incomplete > 0 && `still missing: ${messages(incomplete)} of transactions that may depend on those entries`,
+    branches.length > 0 &&
+      `left out: ${describeBranches(branches)}, as if rolled back; the database may have committed its part`,
     absent.length > 0 &&
       `not compared: ${formatList(absent)}; they may have further confirmed messages, unless the broker was made from their data or an earlier run has compared it`,
   ];

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 
+import { splitComposite } from '@lockstep/core';
 import type { ImportedMessage, LiveMessage } from '@lockstep/core';
 import { inHostOf, isForwardQueue, isScheduleQueue, scheduleQueue } from '@lockstep/kernel';
 import { ExportFileError, ExportFileReader, exportMessage, readLines, selectForQueue } from '@lockstep/node';
@@ -172,12 +173,16 @@ async function findLacking(
     else
       messages.push({ log, live, queue: destination, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }
-  if (seen.size === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
+  const branches = log.replica
+    .pendingBranches()
+    .filter(({ sends }) => [...sends.values()].some(({ destination }) => splitComposite(destination).includes(queue)))
+    .map(({ position }) => position);
+  if (seen.size + branches.length === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
   // The result makes `ImportPlan` treat the queue's binding and stream declaration as unknown to the broker, so that
   // the import makes them again. With `shared: 0`, all messages that the queue has now count as newer than the restored
   // ones, so the import displaces none of them.
   const { declarations } = log.replica.state;
   const own = [declarations.bindingOf(queue)?.position, declarations.streamOf(queue)?.position];
   const hasHad = (position: number): boolean => !own.includes(position);
-  return { log, shared: 0, messages, unreadable, hasHad, isOwn: () => false, isRequested: true };
+  return { log, shared: 0, messages, unreadable, branches, hasHad, isOwn: () => false, isRequested: true };
 }

@@ -19,14 +19,13 @@ import {
   readExportedSettings,
   refuseUnreadable,
   salvageSettings,
-  scanExport,
-} from '../offline/check-export.ts';
+  scanExport, warnOfBranches } from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
 import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { withOpenInputs } from '../offline/open-inputs.ts';
-import { formatCount } from '../offline/texts.ts';
+import { describeBranches, formatCount } from '../offline/texts.ts';
 import { byLatestEnd, sharedEnd } from '../reconcile/compare-logs.ts';
 import type { Lineage } from '../reconcile/compare-logs.ts';
 import { lineageOfLog } from '../reconcile/kinship.ts';
@@ -269,6 +268,8 @@ function describeState(log: OldLog, index: number): readonly string[] {
     else if (isScheduleQueue(destination)) schedules++;
     else messages++;
   }
+  lacking += replica.branchMessages().filter(({ position }) => !log.has(position)).length;
+  const branches = replica.pendingBranches().map(({ position }) => position);
   const revision = replica.settings.at(-1)?.revision;
   const kept = [
     formatCount(messages, 'message'),
@@ -277,6 +278,7 @@ function describeState(log: OldLog, index: number): readonly string[] {
   ];
   return [
     `  kept: ${formatList(kept)}; waiting messages are marked as redelivered`,
+    ...(branches.length === 0 ? [] : [`  revived: ${describeBranches(branches)}; after the start, see \`lockstep xa\``]),
     '  lost: messages and changes that came later; messages that were consumed later come again',
     ...(lacking === 0
       ? []
@@ -307,6 +309,7 @@ async function planImport(
   const settings = !hasSettings ? null : await (isDamaged ? salvageSettings(file) : readExportedSettings(file, []));
   if (isDamaged && scan.items === 0 && settings === null) throw refuseUnreadable(file, scan);
   if (!json) printDamages(file, scan, thisMachine);
+  await warnOfBranches(file, thisMachine);
   const { broker } = head;
   const original = isText(broker) && /^[\w.-]+$/.test(broker) ? broker : 'lockstep';
   const owner = ownerOf({ ...target, directory }, original, 'a');

@@ -87,6 +87,8 @@ export interface BranchView extends BranchName {
   /** The client-id of the connection that has prepared it; empty: it had none. */
   readonly sender: string;
   readonly status: BranchStatus;
+  /** Lost log entries may have sent its messages already, so they are marked as redelivered. */
+  readonly mayHaveSent: boolean;
   /** By position, in their order. After a commit: those that have not entered their queues yet. */
   readonly sends: ReadonlyMap<number, BranchSend>;
   /** Empty once the branch is decided. */
@@ -102,6 +104,11 @@ export interface BranchReader {
 
 export function isUndecided(status: BranchStatus): boolean {
   return status === 'prepared' || status === 'revived';
+}
+
+/** Whether the branch has effects that its queues do not show yet. */
+export function isPending({ status, sends }: BranchView): boolean {
+  return isUndecided(status) || sends.size > 0;
 }
 
 export function isDecidedByOperator(status: BranchStatus): boolean {

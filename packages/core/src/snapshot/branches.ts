@@ -58,6 +58,7 @@ function writeHeld(out: ByteWriter, queue: string, positions: readonly number[],
 function writeBranch(out: ByteWriter, branch: BranchView): void {
   out.byte(itemKind.branch);
   out.byte(branchStatuses.indexOf(branch.status));
+  out.byte(branch.mayHaveSent ? 1 : 0);
   out.number(branch.position);
   out.number(branch.preparedMs);
   for (const text of [branch.host, branch.login, branch.xid, branch.sender]) out.text(text);
@@ -108,7 +109,8 @@ export class BranchItemReader {
   }
 
   #readBranch(input: ByteReader): void {
-    const head = { status: readStatus(input), position: input.number(), preparedMs: input.number() };
+    const [status, mayHaveSent] = [readStatus(input), input.byte() === 1];
+    const head = { status, mayHaveSent, position: input.number(), preparedMs: input.number() };
     const names = { host: input.text(), login: input.text(), xid: input.text(), sender: input.text() };
     this.#branches.add({ ...head, ...names, sends: this.#sends, held: this.#held });
     this.#sends = new Map();

@@ -19,6 +19,7 @@ import { applyRecordChange } from './streams/stream-record-commands.ts';
 import { anyStream } from './streams/stream-records.ts';
 import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
 import type { KeyResult } from '../model/message-key.ts';
+import { readBranchOrder } from '../model/commands/branches.ts';
 import { BranchCommands } from './branches/branch-commands.ts';
 
 const noParts: readonly TransactionPart[] = [];
@@ -150,8 +151,9 @@ export class StateCommands {
       input.number();
       type = input.byte();
     }
-    const { transactionEnd, importEnd, localImportEnd } = commandType;
-    if (type !== transactionEnd && type !== importEnd && type !== localImportEnd) return false;
+    const { transactionEnd, branchEnd, importEnd, localImportEnd } = commandType;
+    if (type === branchEnd) readBranchOrder(input);
+    else if (type !== transactionEnd && type !== importEnd && type !== localImportEnd) return false;
     return input.number() !== parts.length;
   }
 

@@ -39,6 +39,7 @@ export interface ExportSource {
     | 'settings'
     | 'usesVirtualHosts'
     | 'offsets'
+    | 'pendingBranches'
   >;
   /** Id of the logical broker. */
   readonly id: string;
@@ -71,7 +72,8 @@ export async function* exportBlocks(source: ExportSource): AsyncGenerator<Export
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
   const streams = replica.streams().map(streamLine);
   const isExtended = streams.length > 0 || replica.usesVirtualHosts;
-  const head = headLine(id, replica.settings.at(-1)?.document, isExtended, replica.offsets.exportedOrigin);
+  const branches = replica.pendingBranches().map(({ position }) => position);
+  const head = headLine(id, replica.settings.at(-1)?.document, isExtended, replica.offsets.exportedOrigin, branches);
   yield block(
     [log === undefined ? (state?.headLine(head) ?? head) : withLogVersion(head), ...streams, ...bindings, ''].join(
       '\n',

@@ -88,10 +88,12 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
 
 /**
  * Returns the first line of an export. `settings` is the document of the broker's settings as JSON, and `origin` is the
- * origin of the offsets of its streams. Earlier versions ignore both fields.
+ * origin of the offsets of its streams. `branches` are the prepared XA branches, whose messages are in no line. Earlier
+ * versions ignore these fields.
  */
-export function headLine(broker: string, settings?: string, isExtended = false, origin = ''): string {
+export function headLine(broker: string, settings?: string, isExtended = false, origin = '', branches: readonly number[] = []): string {
   const more = {
+    ...(branches.length > 0 && { branches }),
     ...(origin !== '' && { origin }),
     ...(settings !== undefined && { settings: JSON.parse(settings) as unknown }),
   };

@@ -63,14 +63,16 @@ export function createRecoveryMachine(
     countMessages: (positions) => {
       const others = new Set<number>(positions);
       if (others.size > 0) for (const { position } of replica.messages()) others.delete(position);
+      for (const { position } of replica.branchMessages()) others.delete(position);
       return positions.length - others.size;
     },
     skipTo: (position) => replica.skipTo(position, clock.wallMs(), known.mayBeCopy === true),
     snapshot: () => {
       if (losses.isEndLost || losses.mayHideDeliveries === true) {
         replica.linkRecovery.markAllWaiting();
-        replica.reviveBranches(losses.records);
+        replica.reviveBranches();
       }
+      replica.dropBranchMessages(losses.records);
       replica.linkRecovery.finish(clock.wallMs(), losses);
       if (losses.isEndLost) replica.loseEnd();
       return replica.snapshot();

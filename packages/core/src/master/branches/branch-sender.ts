@@ -6,6 +6,7 @@ import type { BranchName, BranchSend, BranchView } from '../../model/branches.ts
 import { writeBranchSend } from '../../model/commands/branches.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { StoredKey } from '../../model/message-key.ts';
 import { readMessage } from '../../model/read-message.ts';
 import type { MasterContext } from '../master-context.ts';
 import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
@@ -13,6 +14,10 @@ import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages
 /** Limits of one proposal. */
 const batchMessagesMax = 500;
 const batchBytesMax = 4 * 1024 * 1024;
+/** The pause before a record that could not be read is tried again. */
+const retryMs = 2000;
+/** With this, `readMessage` shows the key that the record has. */
+const keyAsSent: StoredKey = { name: '', alias: '', isSuperseded: false };
 
 /**
  * Sends the messages of committed branches. Each is written to the log again, so it enters its queues behind all that
@@ -26,11 +31,8 @@ const batchBytesMax = 4 * 1024 * 1024;
 export class BranchSender {
   readonly #context: MasterContext;
   readonly #reader: MasterRecordReader;
-  /**
-   * For each branch: its messages up to this position are proposed, or cannot be read. Those wait for the next master,
-   * which may be able to read them.
-   */
-  readonly #through = new WeakMap<BranchView, number>();
+  /** The messages that are proposed, or could not be read lately. Later ones overtake those, as in a queue. */
+  readonly #handled = new WeakSet<BranchSend>();
 
   constructor(context: MasterContext) {
     this.#context = context;
@@ -66,11 +68,10 @@ export class BranchSender {
   }
 
   #nextBatch(branch: BranchView): readonly BranchSend[] {
-    const through = this.#through.get(branch) ?? 0;
     const batch: BranchSend[] = [];
     let bytes = 0;
     for (const send of branch.sends.values()) {
-      if (send.position <= through) continue;
+      if (this.#handled.has(send)) continue;
       batch.push(send);
       bytes += send.size;
       if (batch.length === batchMessagesMax || bytes >= batchBytesMax) break;
@@ -80,25 +81,28 @@ export class BranchSender {
 
   /** Proposes the batch up to its first record that is still on the disk. False: nothing was proposed. */
   #propose(branch: BranchView, batch: readonly BranchSend[]): boolean {
-    const { router, distribution, proposer } = this.#context;
+    const { router, distribution, proposer, timers } = this.#context;
     const topics = batch.flatMap(({ destination }) => (isTopic(destination) ? [readRouteTopic(destination)] : []));
     if ([...new Set(topics)].some((topic) => router.isRouteUncertain(topic))) return false;
     const commands: Uint8Array[] = [];
-    let through = 0;
+    const handled: BranchSend[] = [];
+    const unreadable: BranchSend[] = [];
     for (const [index, send] of batch.entries()) {
       const record = this.#reader.take(send.position);
       if (record === recordNotRead) {
         this.#reader.request(batch.slice(index).map(({ position }) => position));
         break;
       }
-      if (record !== recordUnreadable) commands.push(this.#commandOf(branch, send, record));
-      through = send.position;
+      if (record === recordUnreadable) unreadable.push(send);
+      else commands.push(this.#commandOf(branch, send, record));
+      handled.push(send);
     }
-    if (through === 0) return false;
+    if (handled.length === 0) return false;
     // Topic messages keep their order with those that go to the nodes outside the log.
     const propose = (): unknown => (topics.length > 0 ? distribution.store(commands) : proposer.propose(commands));
     if (commands.length > 0 && propose() === null) return false;
-    this.#through.set(branch, through);
+    for (const send of handled) this.#handled.add(send);
+    for (const send of unreadable) timers.after(retryMs, () => void this.#handled.delete(send));
     return true;
   }
 
@@ -106,7 +110,7 @@ export class BranchSender {
     const { router, names, now } = this.#context;
     const isOfTopic = isTopic(destination);
     const sentTo = isOfTopic ? readRouteTopic(destination) : destination;
-    const message = readMessage(record, { position, destination: sentTo, deadLetter: null });
+    const message = readMessage(record, { position, destination: sentTo, deadLetter: null, key: keyAsSent });
     const route = isOfTopic ? router.renewRoute(destination, message, branch.sender) : destination;
     const out = new ByteWriter(0);
     writeBranchSend(out, branch.position, message, names.bytesOf(route), now());

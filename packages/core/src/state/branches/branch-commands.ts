@@ -6,6 +6,7 @@ import { readBranchAction, readBranchOrder } from '../../model/commands/branches
 import type { LoggedBranchOrder } from '../../model/commands/branches.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { readSettlements } from '../../model/commands/settlements-reader.ts';
+import { returnedFlag } from '../messages/message-chunk.ts';
 import type { MessageCommands } from '../messages/message-commands.ts';
 import type { ProposalSequenceState } from '../nodes/proposal-sequence-state.ts';
 import { Settler } from '../queues/settler.ts';
@@ -61,7 +62,7 @@ export class BranchCommands {
     if (!isSent) return false;
     if (branch !== undefined) this.#decide(branch, 'commit', false);
     input.skip(1);
-    this.#messages.enqueue(position, input);
+    this.#messages.enqueue(position, input, branch?.mayHaveSent === true ? returnedFlag : 0);
     return true;
   }
 
@@ -76,10 +77,17 @@ export class BranchCommands {
     }
   }
 
-  /** The log has lost entries, which may have decided any branch. `records`: the positions of the lost records. */
-  revive(records: ReadonlySet<number>): void {
+  /** The log has lost entries, which may have decided any branch and sent its messages. */
+  revive(): void {
     for (const branch of this.#branches.open.values()) {
       if (branch.status === 'prepared') branch.status = 'revived';
+      branch.mayHaveSent = true;
+    }
+  }
+
+  /** Removes the messages whose records are lost. */
+  dropSends(records: ReadonlySet<number>): void {
+    for (const branch of this.#branches.open.values()) {
       for (const position of branch.sends.keys())
         if (records.has(position)) this.#branches.removeSend(branch, position);
       this.#branches.closeIfFinished(branch);
@@ -101,7 +109,8 @@ export class BranchCommands {
     const { host, login, xid, sender, timeMs: preparedMs } = order;
     const sends = new Map(parts.map(({ position, destination, size }) => [position, { position, destination, size }]));
     const held = this.#readHeld(input);
-    this.#branches.add({ host, login, xid, sender, position, preparedMs, status: 'prepared', sends, held });
+    const head = { host, login, xid, sender, position, preparedMs };
+    this.#branches.add({ ...head, status: 'prepared', mayHaveSent: false, sends, held });
     return true;
   }
 

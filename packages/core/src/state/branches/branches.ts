@@ -1,6 +1,6 @@
 import { isTopic, RecentMap } from '@lockstep/kernel';
 
-import { branchKeyOf, isDecidedByOperator, isUndecided, ownerKeyOf } from '../../model/branches.ts';
+import { branchKeyOf, isDecidedByOperator, isPending, isUndecided, ownerKeyOf } from '../../model/branches.ts';
 import type {
   BranchName,
   BranchOwner,
@@ -21,6 +21,7 @@ const outcomesMax = 20_000;
 
 export interface Branch extends BranchView {
   status: BranchStatus;
+  mayHaveSent: boolean;
   readonly sends: Map<number, BranchSend>;
   held: readonly HeldMessages[];
 }
@@ -67,6 +68,10 @@ export class Branches implements BranchReader {
       const isOwn = owner === undefined || (owner.host === host && owner.login === login);
       return isOwn && (isUndecided(status) || isDecidedByOperator(status));
     });
+  }
+
+  listPending(): readonly BranchView[] {
+    return [...this.#byPosition.values()].filter(isPending);
   }
 
   /** The branches that have acknowledged messages of the queue, oldest first. It looks at all branches. */

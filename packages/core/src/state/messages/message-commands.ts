@@ -48,8 +48,8 @@ export class MessageCommands {
     this.#missingCounter = new MissingCounter(state.messages, lost);
   }
 
-  /** Returns a result if the message has a key. */
-  enqueue(position: LogPosition, input: ByteReader): KeyResult | undefined {
+  /** Returns a result if the message has a key. `mark`: `returnedFlag` if a consumer may have had the message. */
+  enqueue(position: LogPosition, input: ByteReader, mark: number = 0): KeyResult | undefined {
     const state = this.#state;
     input.byte();
     const timestampMs = (state.loggedMs = input.number());
@@ -59,7 +59,7 @@ export class MessageCommands {
     if (attributes?.key !== undefined && !this.#isScheduleMessage(destination, attributes)) {
       const part = { position, destination, size: readContentSize(input), timestampMs, attributes };
       state.messages.retain(position);
-      return this.#applyKeyed(part, attributes.key, input.bytes, this.#id);
+      return this.#applyKeyed(part, attributes.key, input.bytes, this.#id, mark);
     }
     if (this.#id.length > 0 && !this.#isFirst(destination, timestampMs, input.bytes, this.#id)) return undefined;
     const priority = attributes?.priority ?? defaultPriority;
@@ -68,7 +68,7 @@ export class MessageCommands {
     const isKept =
       attributes !== null && this.#isScheduleMessage(destination, attributes)
         ? addSchedule(state.messages, destination, position, size, timestampMs, attributes)
-        : enqueueMessage(state, destination, priority, position, size, flagsOf(attributes), traits, timestampMs);
+        : enqueueMessage(state, destination, priority, position, size, mark + flagsOf(attributes), traits, timestampMs);
     if (isKept) state.messages.retain(position);
     else this.#lost.addUnkept(position);
     return undefined;
@@ -79,7 +79,7 @@ export class MessageCommands {
    * remembered only if the SEND changes the queue. So if the id of a repeated SEND is known, the original has changed
    * the queue, and the repetition reports that result.
    */
-  #applyKeyed(part: TransactionPart, key: MessageKey, bytes: Uint8Array, id: ByteRange): KeyResult {
+  #applyKeyed(part: TransactionPart, key: MessageKey, bytes: Uint8Array, id: ByteRange, mark: number = 0): KeyResult {
     const { messages, duplicateIds } = this.#state;
     const { destination, position, timestampMs } = part;
     const queue = messages.queues.get(destination);
@@ -98,7 +98,7 @@ export class MessageCommands {
     }
     const isFirst = id.length === 0 || this.#isFirst(destination, timestampMs, bytes, id);
     if (isFirst) freeKey(messages.keys, queue, key);
-    if (isFirst && key.action !== 'remove') this.#enqueuePart(part, 0, partTraits(part));
+    if (isFirst && key.action !== 'remove') this.#enqueuePart(part, mark, partTraits(part));
     else messages.release(position);
     return changed;
   }
