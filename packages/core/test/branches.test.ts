@@ -1,3 +1,4 @@
+import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Broker, branchesPerOwnerMax } from '../src/index.ts';
@@ -119,6 +120,42 @@ t.test('after its own rollback, the consumer still has the message', async (t) =
   t.same([...bench.records.positions], [tag]);
   t.same(replies(bench.do(prepare('r', [], [tag], 'y'), order('r', 'commit', 'y'))), ['r', 'r']);
   t.equal(bench.records.positions.size, 0);
+});
+
+for (const when of ['before', 'during'])
+  t.test(`a new master ${when} the rollback leaves the message with its consumer`, async (t) => {
+    const { bench, tag } = prepared();
+    bench.do(subscribe('o', 1, orders));
+    if (when === 'during') bench.ask(order('r', 'rollBack'));
+    const effects = [...bench.changeMaster(), ...bench.rest()];
+    if (when === 'before') effects.push(...bench.do(order('r', 'rollBack')));
+    t.same([deliveries(effects), replies(effects)], [[], ['r']]);
+    t.same(replies(bench.do(prepare('r', [], [tag], 'y'), order('r', 'commit', 'y'))), ['r', 'r']);
+    t.equal(bench.records.positions.size, 0);
+  });
+
+t.test('the keys of its messages take effect at the commit', async (t) => {
+  const bench = new Bench({ checksInvariants: true });
+  const keyed = (body: string, action: 'replace' | 'remove', key: string) =>
+    send('p', invoices, body, { key: { action, name: key, alias: '' } }) as UnsentRequest & { type: 'send' };
+  bench.do(keyed('old', 'replace', 'a'), keyed('removed', 'replace', 'b'));
+  const sends = [keyed('new', 'replace', 'a'), keyed('', 'remove', 'b')];
+  bench.do({ ...order('r', 'prepare'), sends } as UnsentRequest);
+  bench.do(order('r', 'commit'));
+  t.same(deliveries(bench.do(subscribe('i', 1, invoices))), ['i/1 new']);
+});
+
+t.test('a message whose record could not be read is sent later', async (t) => {
+  const { bench } = prepared();
+  const { position: unreadable } = bench.broker.replica.branchMessages()[0]!;
+  const { records } = bench.options;
+  const { payload } = records;
+  Object.assign(records, { payload: (position: LogPosition) => (position === unreadable ? null : payload(position)) });
+  bench.ask(order('r', 'commit'));
+  bench.broker.master!.recordsRead([unreadable], [null]);
+  t.same(deliveries(bench.do()), ['i/1 two']);
+  Object.assign(records, { payload });
+  t.same(deliveries(bench.pass(5000)), ['i/1 one']);
 });
 
 t.test('any other rollback returns the message to its queue', async (t) => {

@@ -98,7 +98,9 @@ function countReadableMessages({ state }: OfflineData): { readonly messages: num
   // records are not subtracted.
   const ofBranches = findLostOfBranches(state);
   const forwardedTopics = new Set(Array.from(replica.linkRecovery.topicMessages(), ({ destination }) => destination));
-  const lost = state.bodiless.filter(({ position, destination }) => !forwardedTopics.has(destination) && !ofBranches.has(position)).length;
+  const lost = state.bodiless.filter(
+    ({ position, destination }) => !forwardedTopics.has(destination) && !ofBranches.has(position),
+  ).length;
   return { messages: queued + scheduled - lost, queues: queues.length };
 }
 

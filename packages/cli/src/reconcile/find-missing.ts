@@ -156,7 +156,10 @@ export class MissingMessages {
     // The messages of prepared branches are not imported, so a later log that has their commit must still bring them.
     const prepared = log.replica.branchMessages().map(({ position }) => position);
     const lacking = toLacking(state, [...unreadable, ...log.abandoned, ...prepared], positions);
-    const branches = log.replica.pendingBranches().map(({ position }) => position).filter((position) => !isOwn(position));
+    const branches = log.replica
+      .pendingBranches()
+      .map(({ position }) => position)
+      .filter((position) => !isOwn(position));
     const extent = {
       ...reach,
       holes: log.holes,

@@ -177,7 +177,8 @@ async function findLacking(
     .pendingBranches()
     .filter(({ sends }) => [...sends.values()].some(({ destination }) => splitComposite(destination).includes(queue)))
     .map(({ position }) => position);
-  if (seen.size + branches.length === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
+  if (seen.size + branches.length === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null)
+    return null;
   // The result makes `ImportPlan` treat the queue's binding and stream declaration as unknown to the broker, so that
   // the import makes them again. With `shared: 0`, all messages that the queue has now count as newer than the restored
   // ones, so the import displaces none of them.

@@ -19,7 +19,9 @@ import {
   readExportedSettings,
   refuseUnreadable,
   salvageSettings,
-  scanExport, warnOfBranches } from '../offline/check-export.ts';
+  scanExport,
+  warnOfBranches,
+} from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
 import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, whileLocked, withFileErrors } from '../offline/offline-data.ts';
@@ -278,7 +280,9 @@ function describeState(log: OldLog, index: number): readonly string[] {
   ];
   return [
     `  kept: ${formatList(kept)}; waiting messages are marked as redelivered`,
-    ...(branches.length === 0 ? [] : [`  revived: ${describeBranches(branches)}; after the start, see \`lockstep xa\``]),
+    ...(branches.length === 0
+      ? []
+      : [`  revived: ${describeBranches(branches)}; after the start, see \`lockstep xa\``]),
     '  lost: messages and changes that came later; messages that were consumed later come again',
     ...(lacking === 0
       ? []

@@ -139,7 +139,7 @@ export type NodeMessage =
       readonly lastCompleted: number;
       readonly commands: readonly Uint8Array[];
       readonly groups: readonly SettlementGroup[];
-      /** See the request `commit`. */
+      /** See the request `commit`. With `handBack`, `groups` are those that the branch has prepared. */
       readonly branch?: BranchOrder;
     }
   | ({ readonly type: 'subscribe' } & ConsumerRequest)

@@ -91,7 +91,13 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
  * origin of the offsets of its streams. `branches` are the prepared XA branches, whose messages are in no line. Earlier
  * versions ignore these fields.
  */
-export function headLine(broker: string, settings?: string, isExtended = false, origin = '', branches: readonly number[] = []): string {
+export function headLine(
+  broker: string,
+  settings?: string,
+  isExtended = false,
+  origin = '',
+  branches: readonly number[] = [],
+): string {
   const more = {
     ...(branches.length > 0 && { branches }),
     ...(origin !== '' && { origin }),

@@ -10,6 +10,11 @@ interface OwnBranch {
   readonly groups: readonly PendingSettlements[];
 }
 
+interface LoggedOrder {
+  readonly order: BranchOrder;
+  readonly groups: readonly PendingSettlements[];
+}
+
 /**
  * The undecided branches that this node's sessions have prepared. Their acknowledgements have left the consumers'
  * ledgers, so that a consumer can end meanwhile. If the same session rolls its branch back, they return there: as after
@@ -33,36 +38,43 @@ export class OwnBranches {
     return this.#senders.get(position) ?? 0;
   }
 
-  /** Returns the order for the log. A rollback hands the messages back if their consumers are still there. */
-  toLogged(session: EdgeSession, order: BranchOrder): BranchOrder {
+  /**
+   * Returns the order for the log, with its settlements. A rollback hands the messages back if their consumers are still
+   * there. Their settlements are then outstanding again, so that each master learns who will hold the messages.
+   */
+  toLogged(session: EdgeSession, order: BranchOrder, groups: readonly PendingSettlements[]): LoggedOrder {
     const own = order.action === 'rollBack' ? this.#bySession.get(session)?.get(branchKeyOf(order)) : undefined;
-    return own?.groups.every((group) => this.#isOpen(group)) === true ? { ...order, action: 'handBack' } : order;
+    if (own?.groups.every((group) => this.#isOpen(group)) !== true) return { order, groups };
+    this.#remove(session, order);
+    for (const group of own.groups) this.#consumers.get(group.consumer)!.outstanding.push(group);
+    return { order: { ...order, action: 'handBack' }, groups: own.groups };
   }
 
-  /** The log has carried out the session's order, which has the proposal number `number`. */
-  complete(session: EdgeSession, order: BranchOrder, groups: readonly PendingSettlements[], number: number): void {
-    if (session.hasEnded) return;
+  /** The log has answered the order. Returns whether its consumers hold the messages of `groups` again. */
+  complete(session: EdgeSession, { order, groups }: LoggedOrder, isAccepted: boolean): boolean {
     const { branches, applied } = this.#context.state;
-    const key = branchKeyOf(order);
-    if (isPreparing(order)) {
-      const ofSession = this.#bySession.get(session) ?? new Map<string, OwnBranch>();
-      this.#bySession.set(session, ofSession.set(key, { position: applied, groups }));
-      this.#senders.set(applied, session.key);
-      return;
-    }
-    const own = this.#bySession.get(session)?.get(key);
     const status = branches.statusOf(order);
-    if (own === undefined || isUndecided(status)) return;
-    this.#bySession.get(session)!.delete(key);
-    this.#senders.delete(own.position);
-    if (order.action !== 'handBack' || status !== 'rolledBack') return;
-    const open = own.groups.filter((group) => this.#isOpen(group));
-    this.#consumers.completeSettlements(number, open, false, () => {});
+    if (!isPreparing(order)) {
+      if (!isUndecided(status)) this.#remove(session, order);
+      return isAccepted && status === 'rolledBack';
+    }
+    if (!isAccepted || session.hasEnded) return !isAccepted;
+    this.#remove(session, order);
+    const ofSession = this.#bySession.get(session) ?? new Map<string, OwnBranch>();
+    this.#bySession.set(session, ofSession.set(branchKeyOf(order), { position: applied, groups }));
+    this.#senders.set(applied, session.key);
+    return false;
   }
 
   endSession(session: EdgeSession): void {
     for (const { position } of this.#bySession.get(session)?.values() ?? []) this.#senders.delete(position);
     this.#bySession.delete(session);
+  }
+
+  #remove(session: EdgeSession, order: BranchOrder): void {
+    const [ofSession, key] = [this.#bySession.get(session), branchKeyOf(order)];
+    this.#senders.delete(ofSession?.get(key)?.position ?? 0);
+    ofSession?.delete(key);
   }
 
   #isOpen({ consumer }: PendingSettlements): boolean {

@@ -215,8 +215,6 @@ export class EdgeSessions {
   ): void {
     for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
       if (proposal.type !== 'command') this.#completeSettlements(proposal, refusal === null, effects);
-      if (proposal.type === 'commit' && proposal.branch !== undefined && refusal === null)
-        this.#parts.branches.complete(proposal.session, proposal.branch, proposal.groups, proposal.number);
       if (proposal.type === 'settle') {
         for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
       } else if (proposal.session !== null) {
@@ -400,7 +398,8 @@ export class EdgeSessions {
     // The master publishes the topic messages of a branch, from the log.
     const { toLog } = splitSends(sends, this.#parts, true);
     session.addLogged(token);
-    this.#sequence.commit(session, toLog, held, [], this.#parts.branches.toLogged(session, branch));
+    const { order, groups } = this.#parts.branches.toLogged(session, branch, held);
+    this.#sequence.commit(session, toLog, groups, [], order);
   }
 
   /** Carries out the messages and settlements of a COMMIT or a composite SEND. Those for the log take effect together. */
@@ -588,10 +587,15 @@ export class EdgeSessions {
   }
 
   #completeSettlements(
-    { number, groups }: Exclude<Proposal, { type: 'command' }>,
+    proposal: Exclude<Proposal, { type: 'command' }>,
     accepted: boolean,
     effects: BrokerEffect[],
   ): void {
-    this.#parts.consumers.completeSettlements(number, groups, accepted, (ended) => this.answer(ended, null, effects));
+    const { number, groups } = proposal;
+    const isSettled =
+      proposal.type === 'commit' && proposal.branch !== undefined
+        ? !this.#parts.branches.complete(proposal.session, { order: proposal.branch, groups }, accepted)
+        : accepted;
+    this.#parts.consumers.completeSettlements(number, groups, isSettled, (ended) => this.answer(ended, null, effects));
   }
 }

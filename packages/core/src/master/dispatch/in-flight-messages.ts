@@ -184,6 +184,12 @@ export class InFlightMessages {
     list.noteDelivery(settledByOther, list.deliveryNumber);
   }
 
+  /** If the message's settlement has no effect, this consumer gets the message. */
+  assignSettlement(consumer: Consumer, position: number): void {
+    const { list } = this.#queue;
+    if (list.find(position) && isSettling(list.holder)) list.noteDelivery(consumer.holderId + 1, list.deliveryNumber);
+  }
+
   /** Reverts `startSettlement` for a settlement that was not proposed. */
   cancelSettlement(position: number): void {
     const { list } = this.#queue;

@@ -129,8 +129,11 @@ export class SequenceProposals {
   /** Commits or prepares the whole transaction, or refuses it as a whole. */
   commit(
     attachedNode: AttachedNode,
-    { number, session, lastCompleted, commands: all, groups, branch, sender }: Commit,
+    { number, session, lastCompleted, commands: all, groups: named, branch, sender }: Commit,
   ): ProposalAcceptance {
+    const handsBack = branch?.action === 'handBack';
+    if (handsBack) this.#expectHandBack(attachedNode, branch, named);
+    const groups = handsBack ? [] : named;
     // Each SEND of the transaction has a number, and its end has the next one.
     const last = number + all.length;
     const commands = this.#skipAccepted(attachedNode, number, all, all.length + 1);
@@ -164,6 +167,22 @@ export class SequenceProposals {
       this.#writer.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
     }
     return this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
+  }
+
+  /**
+   * `groups` settle nothing here, but name the consumers that get the branch's messages back. After a fail-over or an
+   * expired lease, these are not the consumers that this master has noted. It can safely run again.
+   */
+  #expectHandBack(attachedNode: AttachedNode, branch: BranchOrder, groups: readonly SettlementGroup[]): void {
+    const status = this.#state.branches.statusOf(branch);
+    if (status === 'rolledBack') return;
+    // An operator has decided the branch, so the consumers will not hold what their node has reported for them.
+    if (status !== 'prepared') return void this.#acceptRepeat(attachedNode, groups);
+    for (const group of groups) {
+      const consumer = consumerOf(attachedNode, group);
+      if (consumer === null || consumer.isGone) continue;
+      for (const position of group.positions) consumer.dispatch.inFlight.assignSettlement(consumer, position);
+    }
   }
 
   /**
