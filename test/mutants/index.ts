@@ -1,3 +1,4 @@
+import { branchMutants } from './branch-mutants.ts';
 import { diskMutants } from './disk-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { featureMutants } from './feature-mutants.ts';
@@ -11,6 +12,7 @@ import { sequenceMutants } from './sequence-mutants.ts';
 export const mutants: readonly Mutant[] = [
   ...sequenceMutants,
   ...featureMutants,
+  ...branchMutants,
   ...diskMutants,
   ...sourceMutants,
   ...networkMutants,

@@ -49,7 +49,11 @@ export interface SeedReport {
 
 /** The simulated time after the last fault within which the cluster must converge. */
 const convergeMs = 60_000;
-const pullsChance = 0.25;
+/** The chances of the features that runs with pinned seeds lack, so that those runs stay the same. */
+const laterFeatures = [
+  ['pulls', 0.25],
+  ['branches', 0.2],
+] as const;
 const deepCheckEvery = 1000;
 /** The interval in simulated time at which the end condition is checked. */
 const checkIntervalMs = 10;
@@ -70,7 +74,9 @@ export async function runSeed({
   const logStart = isMutated ? 0 : drawLogStart(random.fork('log'), seed);
   const drawn = { ...drawScenario(random, nodes), logStart };
   const isPinned = isMutated || knownSeeds.some((known) => known.seed === seed);
-  const later = !isPinned && random.fork('pulls').chance(pullsChance) ? (['pulls'] as const) : [];
+  const later = isPinned
+    ? []
+    : laterFeatures.flatMap(([name, chance]) => (random.fork(name).chance(chance) ? [name] : []));
   const scenario = { ...drawn, load: { ...drawn.load, features: features ?? [...drawn.load.features, ...later] } };
   const nodeLog = log === undefined ? null : (name: string): Logger => log(name, () => simulation.nowMs);
   const cluster = new SimCluster(world, scenario, mutation, nodeLog);

@@ -27,6 +27,8 @@ export interface ClientScript {
 /** A STOMP 1.2 client that connects to any node again whenever its connection ends. */
 export class SimClient {
   readonly name: string;
+  /** The node of its last connection. */
+  node = '';
   readonly #process: SimProcess;
   readonly #addresses: readonly Address[];
   readonly #script: ClientScript;
@@ -94,6 +96,7 @@ export class SimClient {
       this.#retry();
       return;
     }
+    this.node = address.host;
     this.#run(connection);
   }
 

@@ -430,6 +430,7 @@ export function nodeOptions(
       sendWaitMs: 30_000,
       parkedBytes: 1024 * 1024,
       transactionAgeMs: 0,
+      servesBranches: true,
       topicBacklogBytes: 1024 * 1024,
     },
   };

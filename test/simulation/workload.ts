@@ -77,6 +77,10 @@ export class Workload {
       masterships: () => sessions.commands.masterships,
       timeJumps: () => (sessions.seen['cold starts of masters'] ?? 0) + monthsPassed(),
       monthsPassed,
+      branchesAt: (name: string) => {
+        const node = cluster.nodes.find((member) => member.name === name)?.node;
+        return node?.readiness().ready === true ? node.broker.replica.branches : null;
+      },
       timeLagMs: () => {
         const times = cluster.nodes.flatMap(({ node, witness }) => (witness ? [] : (node?.broker.time.now() ?? [])));
         return Math.max(0, (cluster.leader?.node?.broker.time.now() ?? 0) - Math.min(...times));

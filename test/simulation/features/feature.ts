@@ -1,3 +1,4 @@
+import type { BranchReader } from '@lockstep/core';
 import type { Address } from '@lockstep/kernel';
 import type { SimProcess, SimRandom } from '@lockstep/testkit';
 
@@ -39,6 +40,8 @@ export interface FeatureContext {
   readonly monthsPassed: () => number;
   /** Milliseconds by which the broker's time on a running node is behind the master's, at most. */
   readonly timeLagMs: () => number;
+  /** The branches that a node knows; null: it does not run, or has not caught up. Only the feature `branches` needs it. */
+  readonly branchesAt?: (node: string) => BranchReader | null;
 }
 
 export function startClient<S extends ClientScript>(

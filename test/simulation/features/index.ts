@@ -1,3 +1,4 @@
+import { XaBranches } from './branches/xa-branches.ts';
 import { CompositeSends } from './composite-sends.ts';
 import { Expiry } from './expiry.ts';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -33,6 +34,7 @@ export const features: Readonly<Record<FeatureName, (context: FeatureContext) =>
   'non-persistent messages': (context) => new NonPersistentMessages(context),
   'retroactive subscribers': (context) => new RetroactiveSubscribers(context),
   pulls: (context) => new Pulls(context),
+  branches: (context) => new XaBranches(context),
   streams: (context) => new Streams(context),
   'virtual hosts': (context) => new VirtualHosts(context),
   'full queues': (context) => new FullQueues(context),

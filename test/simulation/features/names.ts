@@ -18,8 +18,8 @@ export const featureNames = [
 export const jmsCounterparts = { selectors: 'typed selectors', 'request and reply': 'named replies' } as const;
 
 /**
- * Besides the others, half of all scenarios have `plain subscribers`, half have `streams`, and a quarter have `pulls`.
- * `virtual hosts` must be asked for.
+ * Besides the others, half of all scenarios have `plain subscribers`, half have `streams`, a quarter have `pulls`, and
+ * a fifth have `branches`. `virtual hosts` must be asked for.
  */
 export type FeatureName =
   | (typeof featureNames)[number]
@@ -27,4 +27,5 @@ export type FeatureName =
   | 'plain subscribers'
   | 'streams'
   | 'pulls'
+  | 'branches'
   | 'virtual hosts';

@@ -19,11 +19,13 @@ const type = {
   refuse: 9,
   expireLease: 11,
   beginAccounts: 80,
+  branchEnd: 200,
+  branchSend: 202,
 };
 
 /** The fields of a command that the checks need. `through` is the last number that a refusal covers. */
 type Command =
-  | { readonly type: 'startMastership' | 'beginAccounts' }
+  | { readonly type: 'startMastership' | 'beginAccounts' | 'branchSend' }
   | { readonly type: 'openSequence'; readonly node: string; readonly run: string }
   | { readonly type: 'sequenced'; readonly epoch: number; readonly number: number; readonly inner: number }
   | { readonly type: 'refuse'; readonly epoch: number; readonly number: number; readonly through: number }
@@ -58,6 +60,8 @@ function parse(payload: Uint8Array): Command | null {
       return { type: 'startMastership' };
     case type.beginAccounts:
       return { type: 'beginAccounts' };
+    case type.branchSend:
+      return { type: 'branchSend' };
     case type.openSequence:
       return { type: 'openSequence', node: text(), run: text() };
     case type.sequenced:
@@ -172,6 +176,9 @@ export class CommandWatch {
       case 'beginAccounts':
         this.countedFrom = Math.min(this.countedFrom, position);
         return;
+      case 'branchSend':
+        this.#onMessage(position);
+        return;
       case 'openSequence':
         this.#openSequence(position, command.node, command.run);
         return;
@@ -223,6 +230,8 @@ export class CommandWatch {
     if (inner === type.transactionPart) sequence.parts.push(position);
     // The transaction may be refused. This class cannot determine that, but the numbers of its parts are valid.
     if (inner === type.transactionEnd) sequence.parts = [];
+    // A branch sends its messages with new positions, so no client may get its parts.
+    if (inner === type.branchEnd) this.#voidParts(sequence);
   }
 
   #voidParts(sequence: Sequence): void {

@@ -1,6 +1,7 @@
 import type { Broker } from '@lockstep/core';
 import type { Network } from '@lockstep/kernel';
 import type { RaftNode } from '@lockstep/raft-log';
+import { branchHeaders } from '@lockstep/stomp-server';
 import type { Frame } from '@lockstep/stomp-server/codec';
 import type { SimProcess } from '@lockstep/testkit';
 
@@ -47,6 +48,8 @@ interface Delivery {
   readonly message: string;
   /** The node's last applied position at the delivery. */
   readonly applied: number;
+  /** Its header `ack`. */
+  readonly ack: string | undefined;
   /** The client has acknowledged the message. No other client may get it until it is removed from the queue. */
   acknowledged: boolean;
   /** The transaction that has its ACK, and whether the client has sent the COMMIT. The broker may refuse that. */
@@ -57,7 +60,7 @@ interface Delivery {
 /**
  * Checks what nodes send to clients and receive from them, at the time at which it happens:
  * - A message that a client holds or has acknowledged goes to no other client while the connection exists, unless a
- *   lease has expired.
+ *   lease has expired, or another connection has rolled back the branch that has acknowledged it.
  * - A delivered message is committed, applied by the node, and comes from a proposal that took effect.
  * - A running node does not close a client's connection without a reason.
  */
@@ -68,6 +71,8 @@ export class SessionWatch {
   readonly #deliveries = new Map<string, Delivery>();
   /** The unsettled deliveries of each message group. */
   readonly #groups = new Map<string, readonly Delivery[]>();
+  /** The deliveries that each branch has acknowledged, by xid. */
+  readonly #branches = new Map<string, readonly Delivery[]>();
   /** The time of the last log event that allowed a node to close connections. */
   readonly #excusedAt = new Map<string, number>();
   /** How often each state occurred. */
@@ -190,6 +195,15 @@ export class SessionWatch {
     if (this.#deliveries.get(delivery.message) === delivery) this.#deliveries.delete(delivery.message);
   }
 
+  branchPrepared(xid: string, deliveries: readonly Delivery[]): void {
+    this.#branches.set(xid, deliveries);
+  }
+
+  /** Only the connection that has prepared the branch keeps its messages. */
+  branchRolledBack(xid: string, by: ObservedConnection): void {
+    for (const delivery of this.#branches.get(xid) ?? []) if (delivery.connection !== by) this.released(delivery);
+  }
+
   /**
    * A node delivers a message of a group to a client, which must be the only one with unsettled messages of the group.
    */
@@ -261,6 +275,7 @@ class ObservedConnection implements ConnectionObserver {
       this.#clientId = frame.header('client-id') ?? '_';
       this.#promisedMs = Number.parseInt(frame.header('heart-beat') ?? '0');
     }
+    if (command === 'COMMIT') this.#noteBranchStep(frame);
     // These frames neither begin a subscription nor settle a message.
     if (frame.header('lockstep-pull') !== undefined && this.#subscriptions.has(frame.header('id') ?? '')) return;
     if (frame.header('action') === 'keep') return;
@@ -365,14 +380,14 @@ class ObservedConnection implements ConnectionObserver {
       subscription,
       message: `${subscription.queue} ${id}`,
       applied,
+      ack: frame.header('ack'),
       acknowledged: subscription.ack === 'auto',
     };
     this.#watch.delivered(delivery);
     subscription.unsettled.add(delivery);
     const group = frame.header('JMSXGroupID');
     if (group !== undefined) this.#watch.deliveredInGroup(`${subscription.queue} ${group}`, delivery);
-    const ack = frame.header('ack');
-    if (ack !== undefined) this.#byAck.set(ack, delivery);
+    if (delivery.ack !== undefined) this.#byAck.set(delivery.ack, delivery);
   }
 
   #settled(ack: string, isAck: boolean, transaction: string | undefined): void {
@@ -393,6 +408,17 @@ class ObservedConnection implements ConnectionObserver {
   #release(delivery: Delivery): void {
     delivery.subscription.unsettled.delete(delivery);
     this.#watch.released(delivery);
+  }
+
+  #noteBranchStep(frame: Frame): void {
+    const [step, xid = ''] = [frame.header(branchHeaders.step), frame.header(branchHeaders.xid)];
+    if (step === 'rollBack') this.#watch.branchRolledBack(xid, this);
+    if (step !== 'prepare') return;
+    const all = [...this.#subscriptions.values()].flatMap(({ unsettled }) => [...unsettled]);
+    const acknowledged = all.filter(({ transaction }) => transaction === frame.header('transaction'));
+    this.#watch.branchPrepared(xid, acknowledged);
+    // The client acknowledges them again after its own rollback.
+    for (const delivery of acknowledged) this.#byAck.set(delivery.ack!, delivery);
   }
 
   #countTransaction(transaction: string): void {

@@ -1,0 +1,45 @@
+import type { Mutant, SourceEdit } from './mutant.ts';
+
+const commands = 'core/build/src/state/branches/branch-commands.js';
+
+/** `faults`: the faults that reveal the bug. Default: all. */
+function broken(name: string, edit: SourceEdit, faults?: readonly string[]): Mutant {
+  const mutation = { features: ['branches' as const], ...(faults && { faults }) };
+  return { name, mutation: () => mutation, edits: [edit] };
+}
+
+/** Bugs in two-phase commit. This module must not load the edited code. */
+export const branchMutants: readonly Mutant[] = [
+  broken(
+    'XA: a new master delivers the messages that a branch holds',
+    { file: 'core/build/src/master/master-parts.js', from: 'markHeldMessages(context);', to: '' },
+    ['transfer'],
+  ),
+  broken(
+    'XA: a new master gives a message that is handed back to another consumer',
+    {
+      file: 'core/build/src/master/nodes/sequence-proposals.js',
+      from: 'consumer.dispatch.inFlight.assignSettlement(consumer, position);',
+      to: ';',
+    },
+    ['transfer'],
+  ),
+  broken('XA: a commit returns the acknowledged messages', {
+    file: commands,
+    from: "settleHeld(branch.held, 'ack')",
+    to: "settleHeld(branch.held, 'requeue')",
+  }),
+  broken('XA: a rollback sends the messages', {
+    file: commands,
+    from: 'this.#settler.settleHeld(branch.held, outcome);',
+    to: `this.#settler.settleHeld(branch.held, outcome);
+      branch.held = [];
+      this.#branches.sending.add(branch);
+      return this.#state.onRareChange?.();`,
+  }),
+  broken('XA: a snapshot lacks the outcomes of branches', {
+    file: 'core/build/src/snapshot/branches.js',
+    from: 'this.#branches.outcomes.set(input.text(), readStatus(input));',
+    to: 'input.text(); readStatus(input);',
+  }),
+];
