@@ -48,7 +48,7 @@ const unused: Readonly<Record<string, string>> = {
   'it is another way to write what a thing uses':
     'expires expiration AMQ_SCHEDULED_TIME destination-type x-stream-filter x-stream-match-unfiltered lockstep-typed-selector destinations.glob destinations.host',
   'it ends or returns something':
-    'message-id subscription action delay requeue drain lockstep-last-seen AMQ_SCHEDULER_ACTION scheduledJobId lockstep-unschedule lockstep-strict',
+    'message-id subscription action delay requeue drain lockstep-last-seen AMQ_SCHEDULER_ACTION scheduledJobId ACTION_START_TIME ACTION_END_TIME lockstep-unschedule lockstep-strict',
   'the account counts it, and dead letters go without it before it fills the heap': 'error',
   'it is a field of a subscription':
     'consumer-window-size activemq.priority activemq.exclusive activemq.noLocal activemq.maximumPendingMessageLimit max-deliveries redelivery-delay redelivery-backoff lockstep-worker lockstep-pull transformation x-stream-origin',

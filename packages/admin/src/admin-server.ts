@@ -12,6 +12,7 @@ import type { ConsoleFile } from './console-files.ts';
 import { guardChanges, guardHosts } from './guards.ts';
 import type { AdminHosts } from './guards.ts';
 import { checkInput } from './inputs.ts';
+import { addJolokiaRoutes } from './jolokia/routes.ts';
 import type { AdminAuthenticator } from './login/admin-authenticator.ts';
 import { requireLogin } from './login/require-login.ts';
 import { addMetricsRoute } from './metrics.ts';
@@ -188,6 +189,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addEventRoutes(nodeServer);
     addHistoryRoutes(nodeServer);
     addRabbitMqRoutes(nodeServer, () => gate?.security.hosts ?? null, options);
+    addJolokiaRoutes(nodeServer, policies);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.security.failedLogins ?? 0,
       permissions: () => gate?.security.permissions ?? [],

@@ -2,6 +2,7 @@ import type { FastifyRequest, FastifyReply } from 'fastify';
 import { isLoopback } from '@lockstep/kernel';
 import { addressesOf } from '@lockstep/platform';
 
+import { isJolokiaRoute } from './login/rights.ts';
 import type { TypedServer } from './typed-server.ts';
 
 declare module 'fastify' {
@@ -54,7 +55,7 @@ function hostNameIn(host: string): string {
 /** Guards all routes that are added later and change something. A route that reads secrets names its own guard. */
 export function guardChanges(server: TypedServer): void {
   server.addHook('onRoute', (route) => {
-    if (route.method === 'GET' || route.method === 'HEAD') return;
+    if (route.method === 'GET' || route.method === 'HEAD' || isJolokiaRoute(route.url)) return;
     const guards = [refuseCrossOriginRequests, ...(route.schema?.body === undefined ? [] : [requireJson])];
     route.preValidation = [...guards, ...[route.preValidation ?? []].flat()];
   });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
 import { problem } from './answers.ts';
-import { isRabbitMqRoute, rightFor } from './login/rights.ts';
+import { isJolokiaRoute, isRabbitMqRoute, rightFor } from './login/rights.ts';
 import type { Right } from './login/rights.ts';
 import { problemTitles } from './problems.ts';
 import type { TypedServer } from './typed-server.ts';
@@ -23,7 +23,7 @@ const docs = {
 export function addOpenApiRoutes(server: TypedServer, cookie: string): void {
   const routes: DescribedRoute[] = [];
   server.addHook('onRoute', ({ method, url, schema = {} }) => {
-    if (isRabbitMqRoute(url)) return;
+    if (isRabbitMqRoute(url) || isJolokiaRoute(url)) return;
     for (const one of [method].flat()) if (one !== 'HEAD') routes.push({ method: one, url, schema });
   });
   let document: object | null = null;

@@ -268,4 +268,24 @@ export type {
   SessionEndpoint,
   SubscribeRequest,
 } from './port/broker-port.ts';
-export type { DestinationFigures, NamedFigures, StatisticsSource } from './port/statistics-source.ts';
+export {
+  addFigures,
+  averageMessageBytes,
+  countDispatched,
+  figuresOfQueue,
+  noFigures,
+  spaceUsage,
+  storeUsage,
+} from './model/destination-figures.ts';
+export type { DestinationFigures, SpaceUsage } from './model/destination-figures.ts';
+export type {
+  ManagementFailure,
+  ManagementSource,
+  NameChanges,
+  ScheduledMessage,
+  ScheduleSearch,
+} from './port/management-source.ts';
+export { readRouteTopic } from './model/destinations/topic-route.ts';
+export { isWithin } from './model/due-period.ts';
+export type { DelaySelection, DuePeriod, ScheduleSelection } from './model/due-period.ts';
+export type { NamedFigures, StatisticsSource } from './port/statistics-source.ts';

@@ -21,6 +21,8 @@ import type {
 } from './model/status.ts';
 import { splitDeadLetterReason } from './model/dead-letter-reason.ts';
 import type { DeadLetter } from './model/effects.ts';
+import type { DuePeriod } from './model/due-period.ts';
+import { searchDelayed } from './schedule/delayed-messages.ts';
 import { describeDeadLetter } from './state/queues/dead-letter-origins.ts';
 import { describeBoundCopy } from './state/messages/live-messages.ts';
 import type { ReplicatedLinkState } from './state/links/replicated-link-state.ts';
@@ -267,6 +269,25 @@ export class StatusReader {
   #describeAge(position: number): OldestMessage {
     const sentMs = this.#ports.state().messages.streams.messageTimeOf(position);
     return { position, ageMs: sentMs === null ? null : Math.max(0, Math.round(this.#ports.wallMs() - sentMs)) };
+  }
+
+  /**
+   * Yields the messages that were sent with a delay and are not due yet, and null for each step that has found none.
+   * The caller can pause between them.
+   */
+  *eachDelayed(
+    period: DuePeriod | null,
+    accepts: (queue: string) => boolean,
+  ): Generator<{ readonly queue: string; readonly position: number; readonly size: number } | null, void> {
+    const { state, wallMs: nowMs } = this.#ports;
+    for (const found of searchDelayed({ state, nowMs, through: state().applied, period, accepts })) {
+      if (found === null) yield null;
+      const { destination: queue = '', positions = [] } = found ?? {};
+      for (const position of positions) {
+        const list = state().queues.get(queue)?.list;
+        if (list?.find(position) === true) yield { queue, position, size: list.size };
+      }
+    }
   }
 
   /** Yields the size of each queue that this node has in memory. The caller can pause between them. */

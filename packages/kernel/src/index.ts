@@ -27,6 +27,7 @@ export {
   declaredQueueAddress,
   decodeEscapes,
   escapeSubscriptionName,
+  splitDurableName,
   fromActiveMqName,
   fromRabbitAddress,
   isDeclaredQueueAddress,

@@ -21,12 +21,12 @@ export class JmsRefusal {
 const unsupportedTexts = {
   xa: 'XA transactions. Use a transacted session, and make the work on other resources idempotent.',
   blob: 'blob messages. Store the data elsewhere and send its address, or send a BytesMessage.',
-  advisories: 'advisories as Java objects. Subscribe to the advisory topic with a STOMP client, or use the admin API.',
+  advisories:
+    'advisories as Java objects, except for a DestinationSource. Subscribe to the advisory topic with a STOMP client, or use the admin API.',
   network:
     'network connectors from ActiveMQ. Give ActiveMQ a STOMP connector, and add a link to it in the settings of Lockstep.',
   version:
-    "OpenWire before version 12, as ActiveMQ's C++ and .NET clients speak it. Use their STOMP transport, or a Java client from 5.14 on.",
-  deletion: 'deleting a queue or topic through OpenWire. Use the command `lockstep delete`, or the admin API.',
+    'OpenWire before version 10. Use a Java client from 5.9 on, or a newer client or the STOMP transport for C++ and .NET.',
 } as const;
 
 /** The refusal of a feature of ActiveMQ that Lockstep lacks. It names the alternative. */

@@ -16,6 +16,7 @@ export type Scope = 'host' | 'hosts' | 'broker';
 const ofOneHost: readonly RegExp[] = [
   /^\/api\/v1\/(?:status|session\/actions|policy|topic-drops|subscriptions|exchanges|alarms|events|explain|retry)$/,
   /^\/api\/v1\/(?:queues|topics|connections|jobs)(?:\/|$)/,
+  /^\/api\/jolokia(?:\/|$)/,
   /^\/api\/(?!v1\/).*\/:vhost(?:\/|$)/,
 ];
 const ofAllHosts: readonly RegExp[] = [

@@ -13,7 +13,7 @@ import { flagInput, inputOf, textInput } from '../inputs.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
-import { isHealthCheck, isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
+import { isHealthCheck, isJolokiaRoute, isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
 import { enterScope, hostsIn, targetOf } from '../hosts/scopes.ts';
 
 declare module 'fastify' {
@@ -113,7 +113,7 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const shutOut = isHealthCheck(url!) && !access.restriction ? null : gate.explainClosedPort(access);
     if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
     if (confine() !== undefined) return reply;
-    if (url === '/metrics' || isRabbitMqRoute(url!)) {
+    if (url === '/metrics' || isRabbitMqRoute(url!) || isJolokiaRoute(url!)) {
       gate.noteMonitor(targetOf(request), access);
       gate.warnOfPartialView(url!, request.access, hostsIn(request.hostScope));
     }
@@ -194,11 +194,12 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
 }
 
 /**
- * Some monitoring tools for RabbitMQ send their passcode only after a 401 with RabbitMQ's `Basic` challenge. A browser
+ * Some monitoring tools send their passcode only after a 401 with the `Basic` challenge of their broker. A browser
  * never gets `Basic`: it would prompt for the passcode, and then send it with requests from any page.
  */
 function challengeFor({ routeOptions: { url = '' }, headers }: FastifyRequest): string {
   const isBrowser = headers['user-agent']?.startsWith('Mozilla/') === true;
+  if (isJolokiaRoute(url) && !isBrowser) return 'Basic realm="ActiveMQRealm"';
   return isRabbitMqRoute(url) && !isBrowser ? 'Basic realm="RabbitMQ Management"' : 'Bearer realm="lockstep"';
 }
 

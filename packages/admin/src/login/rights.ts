@@ -94,6 +94,11 @@ export function isRabbitMqRoute(route: string): boolean {
   );
 }
 
+/** Whether the route is one of Jolokia, where a POST also only reads. */
+export function isJolokiaRoute(route: string): boolean {
+  return /^\/api\/jolokia(?:\/|$)/.test(route);
+}
+
 /** Whether the route is one of RabbitMQ's health checks. They need a login, and name no users or destinations. */
 export function isHealthCheck(route: string): boolean {
   return /^\/api\/(?:aliveness-test|healthchecks|health)\//.test(route);
@@ -105,6 +110,7 @@ export function isHealthCheck(route: string): boolean {
  */
 function needsMaster(method: string, route: string): boolean {
   if (route === '/api/v1/backup') return true;
+  if (isJolokiaRoute(route)) return false;
   return method !== 'GET' && method !== 'HEAD' && route !== '/api/v1/reload' && route !== '/api/v1/connections/:id';
 }
 
@@ -131,6 +137,7 @@ export function kindOfRequest(method: string, route: string): RequestKind {
 /** An API route that is missing above requires full rights. */
 export function rightFor(method: string, route: string): Right {
   if (isRabbitMqRoute(route) && (method === 'GET' || method === 'HEAD')) return 'look';
+  if (isJolokiaRoute(route)) return 'look';
   const known = rights[`${method === 'HEAD' ? 'GET' : method} ${route}`];
   return known ?? (route.startsWith('/api/') ? 'administer' : 'open');
 }

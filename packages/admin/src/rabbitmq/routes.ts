@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { QueueStatus } from '@lockstep/core';
+import { countDispatched, figuresOfQueue } from '@lockstep/core';
+import type { DestinationFigures, QueueStatus } from '@lockstep/core';
 import { bareName, escapeSubscriptionName, ExchangeNames, hostOf, queueOfNamedSubscription } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
@@ -89,21 +90,22 @@ function consumedRateOf({ consumedPerSecond, outPerSecond }: QueueFigures): numb
   return consumedPerSecond ?? outPerSecond;
 }
 
-/** Redeliveries are not counted. */
-function countersOf({ entered, left }: NonNullable<QueueStatus['account']>, unsettled: number): Row {
-  const ack = left.acknowledged + left.forwarded;
-  const [deliver, automatic] = [ack + unsettled, left.autoAcknowledged];
-  return { publish: entered, ack, deliver, deliver_no_ack: automatic, deliver_get: deliver + automatic };
+function countersOf(figures: DestinationFigures): Row {
+  const { entered: publish, acknowledged: ack, autoAcknowledged, unsettled } = figures;
+  const deliveries = { deliver: ack + unsettled, deliver_no_ack: autoAcknowledged };
+  return { publish, ack, ...deliveries, deliver_get: countDispatched(figures) };
 }
 
 function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
-  const { depth, unsettled, delayed = 0, inPerSecond, account } = queue;
+  const { inPerSecond, account } = queue;
+  const figures = figuresOfQueue(queue);
+  const { messages, unsettled, delayed } = figures;
   return {
-    messages: depth,
-    messages_ready: Math.max(0, depth - unsettled - delayed),
+    messages,
+    messages_ready: Math.max(0, messages - unsettled - delayed),
     messages_unacknowledged: unsettled,
     message_stats: {
-      ...(account && countersOf(account, unsettled)),
+      ...(account && countersOf(figures)),
       publish_details: { rate: inPerSecond },
       deliver_get_details: { rate: consumedRateOf(queue) },
       deliver_details: { rate: consumedRateOf(queue) },
@@ -230,7 +232,7 @@ async function sumQueues(request: FastifyRequest): Promise<QueueFigures & Record
     sum.count += queues.length;
     for (const queue of queues) {
       for (const key of keys) sum[key] += queue[key] ?? 0;
-      if (queue.account) sum.ack += queue.account.left.acknowledged + queue.account.left.forwarded;
+      sum.ack += figuresOfQueue(queue).acknowledged;
       sum.consumedPerSecond += consumedRateOf(queue);
     }
   }

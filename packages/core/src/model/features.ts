@@ -152,6 +152,8 @@ export const featureLevels = {
   linkGaps: 11,
   /** JMS clients can name a temporary destination as an ordinary queue or topic. */
   plainReplyAddresses: 11,
+  /** The master can remove the schedules that are due in a period. */
+  removalPeriods: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

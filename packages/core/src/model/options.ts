@@ -1,4 +1,5 @@
 import { encodeText } from '@lockstep/kernel';
+import type { ScheduleSelection } from './due-period.ts';
 import type { SessionId } from '@lockstep/kernel';
 import type { Advisory } from './advisories.ts';
 import type { NewMessage } from './requests.ts';
@@ -83,8 +84,8 @@ export interface BrokerOptions {
    * headers.
    */
   readonly filterOf: (selector: string) => MessageFilter;
-  /** Positions of the schedules that a message to `scheduleCommandTopic` deletes; null: it is an ordinary message. */
-  readonly schedulesEndedBy: (message: NewMessage) => readonly number[] | 'all' | null;
+  /** The schedules that a message to `scheduleCommandTopic` deletes; null: it is an ordinary message. */
+  readonly schedulesEndedBy: (message: NewMessage) => ScheduleSelection | null;
   /** A queue has destroyed its first message for that reason. Not called while the node replays its log. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;
   /** Builds the message for an advisory. */

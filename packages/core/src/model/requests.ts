@@ -1,3 +1,4 @@
+import type { DelaySelection } from './due-period.ts';
 import type { SessionId } from '@lockstep/kernel';
 
 import type { MessageAttributes } from './attributes.ts';
@@ -305,6 +306,8 @@ export type Request =
       readonly session: SessionId;
       readonly token: number;
       readonly mayWrite: (queue: string) => boolean;
+      /** Absent: all of them. */
+      readonly only?: DelaySelection;
     }
   /** Asks whether a queue has the key. The reply reflects every request for which any client has had a receipt. */
   | {

@@ -1,5 +1,11 @@
-// Names under which ActiveMQ and Artemis answer requests themselves.
+// Names under which a broker answers requests itself.
 import { destinationName, queueNamed } from './destination-name.ts';
+
+/** A subscription to one of these lists the queues or the topics. */
+export const destinationLists = { queue: '/session/queues', topic: '/session/topics' } as const;
+
+/** A SEND to this destination deletes the queue or topic that its body names. */
+export const deletionDestination = '/session/delete';
 
 /** The address of Artemis' management requests. */
 export const artemisManagementQueue: string = queueNamed('activemq.management');

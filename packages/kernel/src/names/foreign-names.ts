@@ -12,7 +12,7 @@ import {
 } from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
 import { escapeWildcards } from './exchange-names.ts';
-import { inHostOf, plainName } from './virtual-hosts.ts';
+import { inHostOf, plainName, unescapeNamePart } from './virtual-hosts.ts';
 
 const declaredQueuePrefix = '/amq/queue/';
 const replyQueuePrefix = '/reply-queue/';
@@ -88,6 +88,13 @@ export function escapeSubscriptionName(text: string, dotsToo: boolean): string {
   return text.replace(dotsToo ? /_(?=[0-9a-f]{2})|[^\w-]/gu : /_(?=[0-9a-f]{2})|[^\w.-]/gu, (special) =>
     Array.from(encodeText(special), (byte) => `_${byte.toString(16).padStart(2, '0')}`).join(''),
   );
+}
+
+/** Returns the client-id and the name in the bare name of a durable subscription's queue. */
+export function splitDurableName(bare: string): readonly [clientId: string, name: string] {
+  // A private name ends with `~` and its user.
+  const [, clientId = '', name = bare] = /^([^.]*)\.([^~]*)/.exec(bare) ?? [];
+  return [unescapeNamePart(clientId), unescapeNamePart(name)];
 }
 
 /**

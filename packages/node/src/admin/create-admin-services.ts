@@ -10,6 +10,7 @@ import { ComparisonService } from './comparison-service.ts';
 import { EffectService } from './effect-service.ts';
 import { HostRemovals } from './host-removals.ts';
 import { ImportService } from './import-service.ts';
+import { ManagementService } from './management-service.ts';
 import { ScheduleService } from './schedule-service.ts';
 import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
@@ -31,6 +32,7 @@ export interface AdminServices {
   readonly comparisons: ComparisonService;
   readonly settings: SettingsService;
   readonly statistics: StatisticsService;
+  readonly management: ManagementService;
   readonly topicDrops: OperatorServices['topicDrops'];
   /** Called after the log has been closed, so no new requests arrive. */
   close(): void;
@@ -86,6 +88,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     forecastLosses: (document) => effects.forecastLosses(document),
   });
   const { imports, comparisons } = createImportServices(parts, linking, hasHost, settings);
+  const management = new ManagementService({ ...ofHosts, queues: queueAdmin, clients });
   return {
     work,
     clients,
@@ -94,6 +97,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     comparisons,
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
+    management,
     clocks: new ClockService(common),
     effects,
     hostRemovals,
@@ -102,6 +106,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     topicDrops: serveTopicDrops(parts),
     close() {
       pager.close();
+      management.close();
       backups.close();
       imports.close();
     },

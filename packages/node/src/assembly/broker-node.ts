@@ -122,6 +122,7 @@ export class BrokerNode implements RunningNode {
       sessionIds,
       otherListeners: () => this.#listenersOfOtherMembers(),
       statistics: () => this.services.statistics,
+      management: () => this.services.management,
       master: {
         hasQueue: (queue) => this.services.queueAdmin.existsAtMaster(queue),
         appliedPosition: async () => (await this.services.requests.appliedPosition.ask()).reply ?? null,

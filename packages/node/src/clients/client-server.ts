@@ -1,5 +1,5 @@
 import { BlockedProducers } from '@lockstep/core';
-import type { AccessControl, StatisticsSource } from '@lockstep/core';
+import type { AccessControl, ManagementSource, StatisticsSource } from '@lockstep/core';
 import { InputBudget, memorySteps } from '@lockstep/kernel';
 import type { Connection, InputScheduler, Random, SessionId, Timer } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
@@ -66,6 +66,7 @@ export interface ClientServerParts {
   /** The `listenerUris` of the other members; null for those that have not been heard. */
   readonly otherListeners: () => readonly (string | null)[];
   readonly statistics: () => StatisticsSource;
+  readonly management: () => ManagementSource;
   readonly master: MasterQuestions;
   readonly requests: JmsReconnectsParts['requests'];
   /** Another broker has connected as a link. */
@@ -344,7 +345,7 @@ export class ClientServer {
     const group = listener ?? plainListener;
     const { kind } = group;
     const { broker, limits, clock, log, version } = this.#options;
-    const { runner, turns, sessionIds, statistics, master, onLink } = this.#parts;
+    const { runner, turns, sessionIds, statistics, management, master, onLink } = this.#parts;
     const session = sessionIds.next();
     const isStomp = speaksStomp(group);
     const served: StompConnection = new StompConnection(connection, runner, {
@@ -358,6 +359,7 @@ export class ClientServer {
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
       statistics,
+      management,
       master,
       restrictedUsers: this.#restrictedUsers,
       heartBeatTimers: this.#heartBeatTimers,

@@ -11,6 +11,7 @@ import { bodyTooLarge, javaTextBytesMax } from '../messages/jms-bodies.ts';
 import { WireMessageIds } from '../messages/message-ids.ts';
 import { ClientCommands } from '../session/client-commands.ts';
 import { JmsCommands } from '../session/jms-commands.ts';
+import { oldestWireVersion } from '../session/older-clients.ts';
 import { Restoration } from '../session/restoration.ts';
 import { refusalOfError, StompRequests } from '../session/stomp-requests.ts';
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
@@ -150,7 +151,7 @@ export class OpenWireTranslator {
       if (frame.dropped !== null) return this.#refuseDropped(frame);
       const command = decodeStructure(frame.bytes);
       if (command.kind === 'ShutdownInfo') return this.#shutDown();
-      if (phase.name === 'open') return this.#handleCommand(command, phase.commands);
+      if (phase.name === 'open') return this.#handleAsLatest(command, phase.commands);
       if (phase.name === 'greeted') return this.#handleBeforeLogin(command);
       if (phase.name === 'logged-out') return this.#awaitSession(command.kind === 'ConnectionInfo' ? command : null);
       if (phase.name === 'greeting') return this.#greet(command);
@@ -214,7 +215,7 @@ export class OpenWireTranslator {
     this.#timer.cancel();
     this.client.jmsPackage = offer.jmsPackage;
     this.client.send(brokerOffer(version));
-    if (offer.version < wireVersion) return this.#refuseClient(unsupportedJmsFeature('version'));
+    if (offer.version < oldestWireVersion) return this.#refuseClient(unsupportedJmsFeature('version'));
     this.client.send({ kind: 'BrokerInfo', brokerId: { kind: 'BrokerId', value: `ID:${broker}` }, brokerName: broker });
     this.#offer = offer;
     this.#enter({ name: 'greeted' });
@@ -269,6 +270,11 @@ export class OpenWireTranslator {
     this.#enter({ name: 'open', commands: new JmsCommands(context), isFaultTolerant });
     client.answer(login);
     onWork();
+  }
+
+  #handleAsLatest(command: AnyStructure, commands: JmsCommands): void {
+    if (this.#offer!.version > oldestWireVersion) return this.#handleCommand(command, commands);
+    for (const one of commands.modernize(command)) this.#handleCommand(one, commands);
   }
 
   #handleCommand(command: AnyStructure, commands: JmsCommands): void {

@@ -22,6 +22,8 @@ const obeyedNames: ReadonlySet<string> = new Set([
   'AMQ_SCHEDULED_REPEAT',
   'AMQ_SCHEDULED_CRON',
   'AMQ_SCHEDULER_ACTION',
+  'ACTION_START_TIME',
+  'ACTION_END_TIME',
 ]);
 
 /** Headers that are no properties, because they belong to the frame or become fields of the JMS message. */

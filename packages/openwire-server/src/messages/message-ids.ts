@@ -49,6 +49,11 @@ export class WireMessageIds {
     };
   }
 
+  /** The id of a message that the translation has made itself. */
+  nextOwnId(): Draft<'MessageId'> {
+    return { kind: 'MessageId', producerId: this.#producerId, producerSequence: this.#producerSequence++ };
+  }
+
   /** Returns the number of the delivery; null: the id stems from an earlier connection of the client. */
   sequenceOf({ producerId, brokerSequence }: Structure<'MessageId'>): number | null {
     const isOwn = !this.#isFaultTolerant || producerId?.connectionId === this.#producerId.connectionId;

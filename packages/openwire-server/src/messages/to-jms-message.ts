@@ -6,6 +6,7 @@ import { restoreExactValues } from './exact-values.ts';
 import { toJmsBody } from './jms-bodies.ts';
 import { toJmsDestination } from './jms-destinations.ts';
 import { readJmsProperties } from './jms-properties.ts';
+import { toStatisticsMap } from './statistics-maps.ts';
 import type { Draft } from '../codec/layouts.ts';
 import type { TemporaryTranslation } from './jms-destinations.ts';
 import type { WireMessageIds } from './message-ids.ts';
@@ -31,12 +32,17 @@ export function toJmsMessage(
   const destinationIn = (name: string): Draft<'Destination'> | null =>
     headers.has(name) ? toJmsDestination(headers.get(name)!, temporary) : null;
   const messageId = ids.toWire(headers.get('message-id')!, headers.get('jms-id'), sequence);
-  const { variant, content, isCompressed } = toJmsBody({
-    bytes: asNative(frame.body) as Buffer,
-    hasContentLength: frame.hasContentLength,
-    form: headers.get('jms-body'),
-    isCompressed: headers.get('jms-compressed') === 'true',
-  });
+  const bytes = asNative(frame.body) as Buffer;
+  const statistics = toStatisticsMap(headers, bytes);
+  if (statistics !== null) headers.delete('transformation');
+  const { variant, content, isCompressed } = toJmsBody(
+    statistics ?? {
+      bytes,
+      hasContentLength: frame.hasContentLength,
+      form: headers.get('jms-body'),
+      isCompressed: headers.get('jms-compressed') === 'true',
+    },
+  );
   return {
     kind: 'Message',
     variant,

@@ -3,9 +3,11 @@ import type { Frame } from '@lockstep/stomp-server/codec';
 import { JmsRefusal, unsupportedJmsFeature } from '../jms-refusal.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { JmsConsumers } from './jms-consumers.ts';
+import { JmsManagement, withoutSchedulerTransaction } from './jms-management.ts';
 import { JmsProducers } from './jms-producers.ts';
 import { JmsTemporaries, listSubscription } from './jms-temporaries.ts';
 import { JmsTransactions } from './jms-transactions.ts';
+import { modernize } from './older-clients.ts';
 import { watchesTemporaries } from './subscribe-request.ts';
 import type { AnyStructure, Structure } from '../codec/layouts.ts';
 import type { JmsContext } from './jms-context.ts';
@@ -22,10 +24,12 @@ export class JmsCommands {
   readonly #context: JmsContext;
   readonly #transactions: JmsTransactions;
   readonly #acknowledgements: Acknowledgements;
+  readonly #management: JmsManagement;
 
   constructor(context: JmsContext) {
     this.#context = context;
     this.temporaries = new JmsTemporaries(context);
+    this.#management = new JmsManagement(context, this.temporaries);
     this.consumers = new JmsConsumers(context, this.temporaries);
     this.#transactions = new JmsTransactions(context, this.consumers);
     this.#acknowledgements = new Acknowledgements(context, this.#transactions);
@@ -38,7 +42,7 @@ export class JmsCommands {
     // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- a client sends no other structure
     switch (command.kind) {
       case 'Message':
-        return this.producers.send(command);
+        return this.producers.send(withoutSchedulerTransaction(command));
       case 'MessageAck':
         // The advisories of the client's library need no acknowledgement, and its consumer is not found.
         this.#acknowledgements.handle(command, this.consumers.find(command.consumerId));
@@ -51,12 +55,13 @@ export class JmsCommands {
       case 'ProducerInfo':
         return this.producers.add(command);
       case 'ConsumerInfo':
-        return watchesTemporaries(command) ? this.temporaries.watch(command) : this.consumers.add(command);
+        if (watchesTemporaries(command)) return this.temporaries.watch(command);
+        return this.#management.watch(command) ? undefined : this.consumers.add(command);
       case 'ConsumerControl':
         this.consumers.restorePrefetch(command);
         return client.answer(command);
       case 'DestinationInfo':
-        return this.temporaries.handle(command);
+        return this.#management.destroy(command) ? undefined : this.temporaries.handle(command);
       case 'RemoveSubscriptionInfo':
         return this.consumers.deleteDurable(command);
       case 'RemoveInfo':
@@ -78,12 +83,18 @@ export class JmsCommands {
     }
   }
 
+  /** For a client of OpenWire 10. */
+  modernize(command: AnyStructure): readonly AnyStructure[] {
+    return modernize(command, this.consumers, this.#context);
+  }
+
   #remove(command: Structure<'RemoveInfo'>): void {
     const { client } = this.#context;
     const { objectId: id } = command;
     if (id?.kind === 'ProducerId') this.producers.remove(id);
     else if (id?.kind === 'SessionId') this.producers.removeSession(id.value);
     if (id?.kind !== 'ConsumerId' && id?.kind !== 'SessionId') return client.answer(command);
+    this.#management.remove(id);
     this.consumers.close(command, () => client.answer(command));
     this.#transactions.endIfDue();
   }
@@ -98,6 +109,7 @@ export class JmsCommands {
   deliver(frame: Frame): void {
     const subscription = frame.header('subscription')!;
     if (subscription === listSubscription) return this.temporaries.handleListed(frame);
+    if (this.#management.deliver(frame, subscription)) return;
     const replyTo = frame.header('reply-to');
     if (replyTo !== undefined) this.temporaries.allowReply(replyTo);
     this.consumers.deliver(frame, subscription);

@@ -5,6 +5,7 @@ import { toJmsMessage } from '../messages/to-jms-message.ts';
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
 import { JmsConsumer } from './jms-consumer.ts';
 import { keyOfId } from './jms-context.ts';
+import { unknownSequence } from './older-clients.ts';
 import { translateConsumerInfo } from './subscribe-request.ts';
 import type { CommandHead, Structure } from '../codec/layouts.ts';
 import type { DeliveryTranslation } from '../messages/to-jms-message.ts';
@@ -14,8 +15,6 @@ import type { JmsContext } from './jms-context.ts';
 import type { JmsTemporaries } from './jms-temporaries.ts';
 import type { OnAnswer } from './stomp-requests.ts';
 
-/** The value of `RemoveInfo.lastDeliveredSequence` with which a client says that it does not know. */
-const unknownSequence = -2;
 const nothingReceived: LastReceived = { sequence: -Infinity, isOfConsumer: true };
 const anyReceived: LastReceived = { sequence: Infinity, isOfConsumer: false };
 /** The sequence numbers of a connection begin at the time of its login, multiplied by this. */

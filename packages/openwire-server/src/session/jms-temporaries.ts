@@ -1,5 +1,4 @@
 import {
-  advisoryTopicName,
   bareName,
   destinationName,
   isTemporary,
@@ -11,9 +10,10 @@ import {
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { destinationOperations } from '../codec/layouts.ts';
-import { unsupportedJmsFeature } from '../jms-refusal.ts';
+import { JmsRefusal } from '../jms-refusal.ts';
 import { isJmsTemporary, isJmsTopic, jmsDestination, readableJmsName } from '../messages/jms-destinations.ts';
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
+import { sendDestinationAdvisory } from './destination-advisory.ts';
 import type { CommandHead, Draft, Structure } from '../codec/layouts.ts';
 import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
 import type { StompHeaders } from '../stomp-headers.ts';
@@ -23,10 +23,7 @@ import type { OnAnswer } from './stomp-requests.ts';
 /** The `id` of the subscription to the broker's list of temporary destinations. Those of consumers are numbers. */
 export const listSubscription = 'temporary-destinations';
 
-export const temporaryAdvisoryTopics: Readonly<Record<'tempQueue' | 'tempTopic', JmsDestination>> = {
-  tempQueue: jmsDestination('topic', bareName(advisoryTopicName('TempQueue'))),
-  tempTopic: jmsDestination('topic', bareName(advisoryTopicName('TempTopic'))),
-};
+const foreignDeletion = new JmsRefusal('forbidden', 'Only its own connection can delete a temporary destination.');
 
 /** A destination that is not among so many of the latest is announced again before its next request. */
 const announcedMax = 256;
@@ -54,7 +51,9 @@ export class JmsTemporaries implements TemporaryTranslation {
   readonly #own = new Map<string, string>();
   /** The client's consumer of advisories; null: it has none. */
   #watching: Draft<'ConsumerId'> | null = null;
-  #advisories = 0;
+  /** Gets all changes of the broker's list; null: nobody has asked for them. */
+  #onListed: ((destination: JmsDestination, exists: boolean) => void) | null = null;
+  #isListing = false;
   /** The latest destinations of which the client has been told; null: there were none so far. */
   #announced: RecentMap<string, true> | null = null;
 
@@ -94,9 +93,9 @@ export class JmsTemporaries implements TemporaryTranslation {
     const head: CommandHead = { commandId: command.commandId, responseRequired: command.responseRequired };
     const destination = jmsDestination(command.destination?.variant ?? 'queue', command.destination?.name ?? '');
     const isAdded = command.operation === destinationOperations.add;
-    // Any other destination comes into being with its first use.
+    // Any other destination comes into being with its first use. One with a full name is not the client's to delete.
     if (!isJmsTemporary(destination) || isTemporary(destination.name))
-      return isAdded ? client.answer(head) : this.#context.refuse(head, unsupportedJmsFeature('deletion'));
+      return isAdded ? client.answer(head) : this.#context.refuse(head, foreignDeletion);
     const refusal = refuseOversizedHeaders(
       [
         ['destination', destination.name],
@@ -172,22 +171,36 @@ export class JmsTemporaries implements TemporaryTranslation {
 
   /** Serves the client's consumer of advisories. The answer follows the advisories of the existing destinations. */
   watch(info: Structure<'ConsumerInfo'>): void {
-    const { stomp, client, connectionId, isRestricted } = this.#context;
+    const { client, connectionId, isRestricted } = this.#context;
     const head: CommandHead = { commandId: info.commandId, responseRequired: info.responseRequired };
     if (this.#watching !== null) return client.answer(head);
     this.#watching = { ...info.consumerId!, connectionId };
     if (isRestricted) return client.answer(head);
-    const headers: StompHeaders = [
-      ['id', listSubscription],
-      ['destination', temporaryListDestination],
-    ];
-    stomp.write('SUBSCRIBE', headers, (refusal) => client.answer(head, refusal));
+    this.#list((refusal) => client.answer(head, refusal));
+  }
+
+  /** Reports each temporary destination of the user before `onAnswer`, and each change after it. Call it only once. */
+  listAll(onListed: (destination: JmsDestination, exists: boolean) => void, onAnswer: OnAnswer): void {
+    this.#onListed = onListed;
+    this.#list(onAnswer);
+  }
+
+  /** Begins the broker's list, or begins it anew. */
+  #list(onAnswer: OnAnswer): void {
+    const { stomp } = this.#context;
+    const id: StompHeaders[number] = ['id', listSubscription];
+    if (this.#isListing) stomp.write('UNSUBSCRIBE', [id], () => {});
+    this.#isListing = true;
+    stomp.write('SUBSCRIBE', [id, ['destination', temporaryListDestination]], onAnswer);
   }
 
   /** Handles a MESSAGE of `listSubscription`. */
   handleListed(frame: Frame): void {
     const name = frame.header('lockstep-temporary-destination') ?? '';
-    this.#announce(name, frame.header('lockstep-temporary') === 'created');
+    const exists = frame.header('lockstep-temporary') === 'created';
+    const destination = describe(name);
+    if (destination !== null) this.#onListed?.(destination, exists);
+    this.#announce(name, exists);
   }
 
   #announce(name: string, exists: boolean): void {
@@ -196,16 +209,7 @@ export class JmsTemporaries implements TemporaryTranslation {
     if (this.#watching === null || destination === null || this.#own.has(name)) return;
     if (exists) (this.#announced ??= new RecentMap(announcedMax)).set(name, true);
     else this.#announced?.delete(name);
-    const topic = temporaryAdvisoryTopics[isJmsTopic(destination) ? 'tempTopic' : 'tempQueue'];
-    const operation = exists ? destinationOperations.add : destinationOperations.remove;
-    const message: Draft<'Message'> = {
-      kind: 'Message',
-      variant: 'plain',
-      destination: topic,
-      messageId: this.#context.ids.toWire(`advisory-${++this.#advisories}`, undefined, 0),
-      dataStructure: { kind: 'DestinationInfo', destination, operation },
-    };
-    this.#context.client.send({ kind: 'MessageDispatch', consumerId: this.#watching, destination: topic, message });
+    sendDestinationAdvisory(this.#context, this.#watching, destination, exists);
   }
 }
 

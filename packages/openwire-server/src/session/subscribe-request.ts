@@ -2,7 +2,7 @@ import { isAdvisoryTopic, topicNamed } from '@lockstep/kernel';
 
 import { JmsRefusal, unsupportedJmsFeature } from '../jms-refusal.ts';
 import { isJmsTopic, splitJmsDestination, toStompDestination } from '../messages/jms-destinations.ts';
-import { temporaryAdvisoryTopics } from './jms-temporaries.ts';
+import { destinationAdvisoryTopics } from './destination-advisory.ts';
 import type { Structure } from '../codec/layouts.ts';
 import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
 import type { StompHeaders } from '../stomp-headers.ts';
@@ -16,7 +16,7 @@ export interface SubscribeTranslation {
   readonly getsCopies: boolean;
 }
 
-const temporaryAdvisories = [temporaryAdvisoryTopics.tempQueue.name, temporaryAdvisoryTopics.tempTopic.name];
+const temporaryAdvisories = [destinationAdvisoryTopics.tempQueue.name, destinationAdvisoryTopics.tempTopic.name];
 
 /** Whether this is the consumer by which each client learns which temporary destinations exist. */
 export function watchesTemporaries({ destination, consumerId }: Structure<'ConsumerInfo'>): boolean {

@@ -1,4 +1,4 @@
-import { formatAddress, InputScheduler, ResumedConnection } from '@lockstep/kernel';
+import { formatAddress, InputScheduler, ResumedConnection, sleep } from '@lockstep/kernel';
 import { FrameParser, FrameWriter } from '../codec/index.ts';
 import { FrameReservation } from '../frame-reservation.ts';
 import { messageTooLong, missedHeartBeats } from '../session/frame-error.ts';
@@ -22,6 +22,9 @@ import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-co
 const readAheadBytes = 64 * 1024;
 /** Behind this much unsent output, a heart-beat would tell the client nothing. */
 const congestedBytes = 16 * 1024;
+/** Behind this much unsent output, `writeUnrequested` waits, and looks again at this interval. */
+const unrequestedBytesMax = 256 * 1024;
+const unrequestedPollMs = 50;
 
 /**
  * Serves one client: converts received bytes into frames for the session and the session's frames into bytes, and runs
@@ -90,6 +93,7 @@ export class StompConnection implements SessionEndpoint {
         this.recheckAccess();
         this.flush();
       },
+      writeUnrequested: (write) => this.#writeUnrequested(write),
       onWaitEnded: () => this.resume(),
       onRefused: (code) => options.producers.countRefusal(code),
       onContinued: (refusal) => this.#logRefusal(refusal),
@@ -439,6 +443,15 @@ export class StompConnection implements SessionEndpoint {
     this.#session.finish(messageTooLong(unit, this.#options.limits.bodyBytes));
     // The transport may close before the end of the turn.
     this.#advanceClose();
+  }
+
+  async #writeUnrequested(write: () => void): Promise<void> {
+    if (this.#session.isFinishing) return;
+    this.#output.separate();
+    write();
+    this.#flushOutput();
+    while (!this.#session.isFinishing && this.unsentBytes > unrequestedBytesMax)
+      await sleep(this.#options.clock, unrequestedPollMs);
   }
 
   #flushAtTurnEnd(): void {

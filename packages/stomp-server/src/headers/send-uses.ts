@@ -84,6 +84,8 @@ const scheduleCommand: Treatments = {
   request: notStored,
 };
 
+const removeAll = { AMQ_SCHEDULER_ACTION: 'REMOVEALL' };
+
 const onlyQueues = refusedWith('Only the messages of queues have keys.');
 const keyed: Treatments = {
   ...forMessages(onlyQueues),
@@ -121,6 +123,12 @@ export const sendRows: readonly HeaderRow<SendKind>[] = [
   ...rowsOf<typeof scheduleCommandHeaders, SendKind>(scheduleCommandHeaders, {
     action: { example: 'REMOVEALL', treatments: scheduleCommand },
     scheduleId: { example: '1', others: { AMQ_SCHEDULER_ACTION: 'REMOVE' }, treatments: scheduleCommand },
+    startMs: {
+      example: '4000000000000',
+      others: { ...removeAll, ACTION_END_TIME: '4000000000000' },
+      treatments: scheduleCommand,
+    },
+    endMs: { example: '1', others: { ...removeAll, ACTION_START_TIME: '1' }, treatments: scheduleCommand },
   }),
   ...rowsOf<typeof routingHeaders, SendKind>(routingHeaders, {
     routing: {

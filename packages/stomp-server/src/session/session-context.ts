@@ -2,12 +2,22 @@ import { CatchUp } from './catch-up.ts';
 import { Deliveries } from './deliveries/deliveries.ts';
 import { ExchangeDestinations } from './names/exchange-destinations.ts';
 import { ChosenNames } from './names/chosen-names.ts';
+import { ServiceRequests } from './monitoring/service-requests.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './names/temporary-destinations.ts';
 import { OpenTransactions } from './transactions/transaction.ts';
 import { featureLevels, findDenied, fullAccess, isHiddenTopic, withExistingQueues } from '@lockstep/core';
-import type { Access, ConnectCredentials, Action, Feature, Plan, PullWait, StatisticsSource } from '@lockstep/core';
+import type {
+  Access,
+  ConnectCredentials,
+  Action,
+  Feature,
+  ManagementSource,
+  Plan,
+  PullWait,
+  StatisticsSource,
+} from '@lockstep/core';
 import type { ExchangeNames, InputBudget, Random, SessionId } from '@lockstep/kernel';
 import type { ErrorCode, Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
@@ -33,6 +43,8 @@ export interface SessionOptions {
   readonly exchanges?: ((host: string) => ExchangeNames) | undefined;
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
+  /** Called only for a client that is connected. Absent: clients can list and delete no destinations or jobs. */
+  readonly management?: () => ManagementSource;
   /** Absent: this node knows all queues and messages. */
   readonly master?: MasterQuestions;
   /** Shared by all connections of the node. Absent: no user is restricted. */
@@ -67,10 +79,15 @@ export interface SessionEvents {
   /** `Session.isWaiting` has become false. */
   onWaitEnded?(): void;
   /**
-   * A request that does not go to the broker is done: a new token has been checked, or statistics have been sent. The
+   * A request that does not go to the broker is done: a new token has been checked, or one of `ServiceRequests`. The
    * connection passes this on to `Session.complete`.
    */
   onCompleted?(request: number, refusal: SessionRequestFailure | null): void;
+  /**
+   * Calls `write`, which writes frames that no frame and no effect has caused. Resolves when the client has room for
+   * more, or the session is over.
+   */
+  writeUnrequested?(write: () => void): Promise<void>;
   /** The broker has refused one of the client's requests. */
   onRefused?(code: string): void;
   /** The client has got an ERROR with this message, and its connection stays open. */
@@ -117,6 +134,8 @@ export class SessionContext {
    * master has.
    */
   queuesAtMaster: readonly string[] = [];
+  /** Null until `requests` is used, which most clients never cause. */
+  usedRequests: ServiceRequests | null = null;
   readonly #options: SessionOptions;
   /** Null until the client uses a named temporary destination, which most never do. */
   #named: ChosenNames | null = null;
@@ -163,6 +182,15 @@ export class SessionContext {
 
   get named(): ChosenNames {
     return (this.#named ??= new ChosenNames(this, this.#options));
+  }
+
+  get requests(): ServiceRequests {
+    return (this.usedRequests ??= new ServiceRequests(this));
+  }
+
+  /** The node's services that carry out `requests`. */
+  get services(): Pick<SessionOptions, 'self' | 'statistics' | 'management'> {
+    return this.#options;
   }
 
   /** The client has sent DISCONNECT. */

@@ -11,7 +11,6 @@ import { SendHandler } from './send/send-handler.ts';
 import { dependsOnRouting } from './send/send-target.ts';
 import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './deliveries/settle-handler.ts';
-import { StatisticsHandler } from './monitoring/statistics-handler.ts';
 import { SubscribeHandler } from './subscribe/subscribe-handler.ts';
 import { findSessionRefusal } from './subscribe/subscribe-plan.ts';
 import { TransactionHandler } from './transactions/transaction-handler.ts';
@@ -111,7 +110,6 @@ export class Session {
   readonly subscribing: SubscribeHandler;
   readonly #options: SessionOptions;
   readonly #sending: SendHandler;
-  readonly #statistics: StatisticsHandler | null;
   readonly #transacting: TransactionHandler;
   #phase = stateConnecting;
   /** The CONNECT, until the client is accepted. */
@@ -131,8 +129,7 @@ export class Session {
     this.settlements = new SettleHandler(context);
     this.#options = options;
     this.subscribing = new SubscribeHandler(context);
-    this.#statistics = options.statistics ? new StatisticsHandler(context, options, options.statistics) : null;
-    this.#sending = new SendHandler(context, this.subscribing, this.#statistics);
+    this.#sending = new SendHandler(context, this.subscribing);
     this.#transacting = new TransactionHandler(context);
   }
 
@@ -273,7 +270,7 @@ export class Session {
     const request = this.context.unanswered.takeAnswered(token);
     if (request === undefined || this.#phase === stateOver) return;
     const frameError = failedRequest(request, refusal.code, refusal.reason);
-    this.#statistics?.startNext();
+    this.context.usedRequests?.proceed();
     if (this.#continuesAfter(request, frameError)) return;
     this.#beginFinishing(
       this.#ending?.refusal ? this.#ending : { refusal: frameError, receipt: request.receipts?.[0], how: 'clean' },
@@ -344,7 +341,7 @@ export class Session {
         return;
       case 'reply':
         this.#handleReply(effect);
-        return this.#statistics?.startNext();
+        return this.context.usedRequests?.proceed();
       // Handled by the connection.
       case 'contested':
         return;
@@ -426,7 +423,7 @@ export class Session {
   /** Stops accepting frames. Open transactions never take effect. */
   #close(phase: typeof stateFinishing | typeof stateOver): void {
     this.#phase = phase;
-    if (phase === stateOver) this.#statistics?.stop();
+    if (phase === stateOver) this.context.usedRequests?.stop();
     if (phase === stateOver) this.context.restricted?.leave();
     this.context.transactions.endAll();
     this.context.events.onEnding?.();

@@ -12,6 +12,7 @@ const figures = {
   entered: 5,
   left: 3,
   acknowledged: 3,
+  autoAcknowledged: 0,
   expired: 0,
 };
 const request = { destination: '/queue/ActiveMQ.Statistics.Destination.a', 'reply-to': '/queue/r', receipt: 'r' };
@@ -22,7 +23,7 @@ function benchWith(names: readonly string[]): SessionBench {
   bench.statistics = {
     destinations: async () => names.map((name) => ({ name, ...figures })),
     total: async () => figures,
-    store: () => ({ bytes: 1, bytesMax: 4 }),
+    store: () => ({ bytes: 1, bytesMax: 4, percent: 25 }),
   };
   return bench;
 }

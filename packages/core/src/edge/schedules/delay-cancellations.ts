@@ -1,13 +1,11 @@
-import { isScheduleQueue } from '@lockstep/kernel';
 import type { BrokerEffect } from '../../model/effects.ts';
-import { hasFeature } from '../../model/features.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import type { Request } from '../../model/requests.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession } from '../sessions/edge-session.ts';
 import type { ProposalSequence } from '../nodes/proposal-sequence.ts';
 import type { PendingSettlements } from '../queues/queue-subscription.ts';
-import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import { searchDelayed } from '../../schedule/delayed-messages.ts';
 
 type CancelRequest = Extract<Request, { type: 'cancelDelayed' }>;
 
@@ -102,22 +100,10 @@ export class DelayCancellations {
     return true;
   }
 
-  *#search({ mayWrite }: CancelRequest, through: number): Generator<PendingSettlements | null, void> {
-    const { options } = this.#context;
-    if (!hasFeature(options, 'accounts')) return;
-    for (const destination of this.#context.state.queues.keys()) {
-      // The queue may be replaced between two steps.
-      const messages = (): QueueMessages | undefined => this.#context.state.queues.get(destination)?.list;
-      for (const priority of isScheduleQueue(destination) ? [] : (messages()?.priorities ?? [])) {
-        for (let from = 0; from <= through;) {
-          const found: number[] = [];
-          from = messages()?.list(priority)?.findDelayed(options.wallMs(), from, found) ?? Infinity;
-          const positions = found.length > 0 && mayWrite(destination) ? found.filter((one) => one <= through) : [];
-          yield positions.length === 0
-            ? null
-            : { consumer: 0, destination, outcome: 'cancel', positions, counts: [], state: 'proposed' };
-        }
-      }
-    }
+  *#search({ mayWrite, only }: CancelRequest, through: number): Generator<PendingSettlements | null, void> {
+    const context = this.#context;
+    const ports = { state: () => context.state, nowMs: () => context.options.wallMs() };
+    for (const found of searchDelayed({ ...ports, ...only, through, accepts: mayWrite }))
+      yield found && { consumer: 0, ...found, outcome: 'cancel', counts: [], state: 'proposed' };
   }
 }

@@ -2,6 +2,8 @@ import { inHost, scheduleQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeSettleHead, writeSettlementGroup } from '../../model/commands/encoder.ts';
 import { outcomeCode } from '../../model/commands/format.ts';
+import { isWithin } from '../../model/due-period.ts';
+import type { ScheduleSelection } from '../../model/due-period.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
 
@@ -17,11 +19,11 @@ export class ScheduleRemoval {
   readonly #queue: string;
   readonly #remaining: Set<number>;
 
-  /** `schedules`: their positions; `all`: all schedules of the virtual host. Those of other hosts stay. */
-  constructor(host: string, schedules: readonly number[] | 'all', context: MasterContext) {
+  /** The schedules of other virtual hosts stay. */
+  constructor(host: string, schedules: ScheduleSelection, context: MasterContext) {
     this.#context = context;
     this.#queue = inHost(host, scheduleQueue);
-    this.#remaining = new Set(schedules === 'all' ? positionsOf(context.state, this.#queue) : schedules);
+    this.#remaining = new Set(positionsOf(context.state, this.#queue, schedules));
   }
 
   /** Removes the next schedules. Returns true once none of them is left; otherwise call it again in a later turn. */
@@ -49,9 +51,11 @@ export class ScheduleRemoval {
   }
 }
 
-function positionsOf(state: ReplicatedState, queue: string): readonly number[] {
+function positionsOf(state: ReplicatedState, queue: string, schedules: ScheduleSelection): readonly number[] {
+  if (schedules !== 'all' && !('startMs' in schedules)) return schedules;
   const positions: number[] = [];
   const list = state.queues.get(queue)?.list;
-  for (let from = 0; list?.findFrom(from) === true; from = list.position + 1) positions.push(list.position);
+  for (let from = 0; list?.findFrom(from) === true; from = list.position + 1)
+    if (schedules === 'all' || isWithin(schedules, list.notBeforeMs)) positions.push(list.position);
   return positions;
 }

@@ -1,9 +1,9 @@
 // The replies of ActiveMQ's statistics plugin: JMS map messages, as its STOMP connector writes them.
-import { nonPersistentAttributes } from '@lockstep/core';
+import { averageMessageBytes, countDispatched, nonPersistentAttributes, spaceUsage } from '@lockstep/core';
 import { toActiveMqName } from '@lockstep/kernel';
 import { escapeText } from '../../codec/index.ts';
 import { envelopeOfVersion } from '../../codec/envelope.ts';
-import type { DestinationFigures, NamedFigures, NewMessage } from '@lockstep/core';
+import type { DestinationFigures, NamedFigures, NewMessage, SpaceUsage } from '@lockstep/core';
 
 /** A key with its Java type and value. */
 export type MapEntry =
@@ -29,47 +29,43 @@ export function destinationEntries(broker: string, figures: NamedFigures, bytesM
     ['destinationName', 'string', toActiveMqName(figures.name)],
     ...commonEntries(broker, figures),
     ...ofDelayed,
-    ...usageEntries('memory', figures.bytes, bytesMax === Infinity ? 0 : bytesMax),
+    ...usageEntries('memory', spaceUsage(figures.bytes, bytesMax)),
   ];
 }
 
-export function brokerEntries(
-  broker: string,
-  figures: DestinationFigures,
-  store: { readonly bytes: number; readonly bytesMax: number },
-): readonly MapEntry[] {
+export function brokerEntries(broker: string, figures: DestinationFigures, store: SpaceUsage): readonly MapEntry[] {
   const places = ['openwire', 'stomp', 'ssl', 'stomp+ssl', 'vm', 'dataDirectory'];
   return [
     ...commonEntries(broker, figures),
-    ...usageEntries('memory', figures.bytes, 0),
-    ...usageEntries('store', store.bytes, store.bytesMax),
-    ...usageEntries('temp', 0, 0),
+    ...usageEntries('memory', spaceUsage(figures.bytes)),
+    ...usageEntries('store', store),
+    ...usageEntries('temp', spaceUsage()),
     ...places.map((key): MapEntry => [key, 'string', '']),
   ];
 }
 
 function commonEntries(broker: string, figures: DestinationFigures): readonly MapEntry[] {
-  const { messages, bytes, unsettled } = figures;
+  const { messages, unsettled } = figures;
   return [
     ['brokerName', 'string', broker],
     ['brokerId', 'string', broker],
     ['size', 'long', messages],
     ['enqueueCount', 'long', figures.entered],
     ['dequeueCount', 'long', figures.left],
-    ['dispatchCount', 'long', figures.acknowledged + unsettled],
+    ['dispatchCount', 'long', countDispatched(figures)],
     ['expiredCount', 'long', figures.expired],
     ['inflightCount', 'long', unsettled],
     ['consumerCount', 'long', figures.consumers],
-    ['averageMessageSize', 'long', messages === 0 ? 0 : Math.round(bytes / messages)],
+    ['averageMessageSize', 'long', averageMessageBytes(figures)],
     ...UNMEASURED,
   ];
 }
 
-function usageEntries(name: string, bytes: number, bytesMax: number): readonly MapEntry[] {
+function usageEntries(name: string, { bytes, bytesMax, percent }: SpaceUsage): readonly MapEntry[] {
   return [
     [`${name}Usage`, 'long', bytes],
     [`${name}Limit`, 'long', bytesMax],
-    [`${name}PercentUsage`, 'int', bytesMax === 0 ? 0 : Math.floor((100 * bytes) / bytesMax)],
+    [`${name}PercentUsage`, 'int', percent],
   ];
 }
 

@@ -119,8 +119,14 @@ export class HostBroker implements SessionBroker {
         };
       case 'expireQueue':
         return { ...request, queue: this.toCanonical(request.queue) };
-      case 'cancelDelayed':
-        return { ...request, mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)) };
+      case 'cancelDelayed': {
+        const message = request.only?.message;
+        return {
+          ...request,
+          ...(message && { only: { message: { ...message, queue: this.toCanonical(message.queue) } } }),
+          mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)),
+        };
+      }
       case 'claim':
       case 'endDurable':
       case 'registerOwner':

@@ -1,43 +1,88 @@
-import { scheduleCommandTopic } from '@lockstep/kernel';
+// ActiveMQ's commands for its scheduler. A *job* is a schedule, or a message that waits in its queue for the end of its
+// delay. The `scheduledJobId` of a schedule is its position in the log, such as `17`. That of a delayed message also
+// names its queue, so that no node has to search for it: `17/queue/orders`.
+import { featureLevels, hasWildcard, isComposite } from '@lockstep/core';
+import { hasHostMark, isWellFormedName, scheduleCommandTopic } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { scheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
-import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
+import { belowFeatureLevel, FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
 import { versionOf } from '../../codec/envelope.ts';
-import type { NewMessage } from '@lockstep/core';
+import type { DelaySelection, DuePeriod, NewMessage, ScheduleSelection } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
+import type { ScheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
+import type { SessionContext } from '../session-context.ts';
 
 const ACTION = 'AMQ_SCHEDULER_ACTION';
-const action = new HeaderSearch(ACTION);
-const scheduleId = new HeaderSearch('scheduledJobId');
+const searches = {
+  action: new HeaderSearch(ACTION),
+  scheduleId: new HeaderSearch('scheduledJobId'),
+  startMs: new HeaderSearch('ACTION_START_TIME'),
+  endMs: new HeaderSearch('ACTION_END_TIME'),
+};
 
-/** The schedules that the message deletes, by their positions in the log; null if it is not such a command. */
-export function schedulesDeletedBy({ headerBlock, envelope }: NewMessage): readonly number[] | 'all' | null {
-  const version = versionOf(envelope);
-  const asked = scheduleCommandHeaders.action.type.parse(action.valueIn(headerBlock, version) ?? '') ?? null;
-  if (asked === null) return null;
-  if (asked === 'REMOVEALL') return 'all';
-  const id = scheduleId.valueIn(headerBlock, version)?.trim() ?? '';
-  return /^\d{1,15}$/.test(id) ? [Number(id)] : [];
+function readStoredCommand({ headerBlock, envelope }: NewMessage): ScheduleCommandHeaders {
+  const read = <Name extends keyof ScheduleCommandHeaders>(name: Name): ScheduleCommandHeaders[Name] | null => {
+    const text = searches[name].valueIn(headerBlock, versionOf(envelope))?.trim();
+    return text ? (scheduleCommandHeaders[name].type.parse(text) ?? null) : null;
+  };
+  return { action: read('action'), scheduleId: read('scheduleId'), startMs: read('startMs'), endMs: read('endMs') };
+}
+
+export function periodOf({ startMs, endMs }: ScheduleCommandHeaders): DuePeriod | null {
+  return startMs === null && endMs === null ? null : { startMs: startMs ?? 0, endMs: endMs ?? Infinity };
+}
+
+/** `queue`: the plain name of the queue in which a delayed message waits; null: the job is a schedule. */
+export function formatJobId(position: number, queue: string | null): string {
+  return `${position}${queue ?? ''}`;
+}
+
+/** Null: the id is not that of a delayed message. */
+function parseDelayedId(id: string | null): NonNullable<DelaySelection['message']> | null {
+  const [, position, queue = ''] = /^(\d{1,15})(\/.+)$/.exec(id ?? '') ?? [];
+  const isQueue = isWellFormedName(queue) && !hasHostMark(queue) && !hasWildcard(queue) && !isComposite(queue);
+  return isQueue ? { queue, position: Number(position) } : null;
+}
+
+/** The schedules that the message deletes; null if it is not such a command. */
+export function schedulesDeletedBy(message: NewMessage): ScheduleSelection | null {
+  const command = readStoredCommand(message);
+  if (command.action === 'REMOVEALL') return periodOf(command) ?? 'all';
+  if (command.action !== 'REMOVE') return null;
+  return /^\d{1,15}$/.test(command.scheduleId ?? '') ? [Number(command.scheduleId)] : [];
+}
+
+/** The delayed messages that the message deletes; null: none. */
+export function delaysCancelledBy(message: NewMessage): DelaySelection | null {
+  const command = readStoredCommand(message);
+  if (command.action === 'REMOVEALL') return { period: periodOf(command) };
+  const delayed = command.action === 'REMOVE' ? parseDelayedId(command.scheduleId) : null;
+  return delayed && { message: delayed };
 }
 
 /**
  * Why a command for the scheduler is refused; null if it is valid or the SEND contains none. `destination` includes
  * `scheduleCommandTopic`.
  */
-export function refuseScheduleCommand(frame: Frame, destination: string): FrameError | null {
+export function refuseScheduleCommand(frame: Frame, destination: string, context: SessionContext): FrameError | null {
   if (frame.header(ACTION) === undefined) return null;
   const asked = readHeaders(frame, scheduleCommandHeaders);
   if (asked instanceof FrameError) return asked;
-  if (asked.action === 'REMOVE' && asked.scheduleId === null)
-    return missingHeader('SEND', 'scheduledJobId', frame.version);
+  const { action, scheduleId, startMs, endMs } = asked;
+  if (action === 'REMOVE' && scheduleId === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
   const alone = 'Send it only to this topic.';
   if (destination !== scheduleCommandTopic)
     return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);
-  const refusal = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'scheduleCommand');
+  const refusal = action === null ? null : refuseRequestHeaders(frame, destination, 'scheduleCommand');
   if (refusal !== null) return refusal;
-  const period = ['ACTION_START_TIME', 'ACTION_END_TIME'].find((name) => frame.header(name) !== undefined);
-  const each = 'Delete the schedules one by one: `lockstep jobs` lists them.';
-  return period === undefined ? null : unsupportedFeature('SEND', `${ACTION} with ${period}`, each);
+  // ActiveMQ ignores half a period, and then removes all jobs.
+  if ((startMs === null) !== (endMs === null))
+    return missingHeader('SEND', startMs === null ? 'ACTION_START_TIME' : 'ACTION_END_TIME', frame.version);
+  // An older master would ignore the period.
+  if (action === 'REMOVEALL' && startMs !== null && !context.broker.hasFeature('removalPeriods'))
+    return belowFeatureLevel('SEND', `REMOVEALL for a period needs feature level ${featureLevels.removalPeriods}`);
+  const delayed = action === 'REMOVE' ? parseDelayedId(scheduleId?.trim() ?? null) : null;
+  return delayed && context.check('SEND', [{ action: 'write', destination: delayed.queue, createsNothing: true }]);
 }

@@ -1,18 +1,28 @@
-// SENDs that are not messages, but ask the broker itself for something. A command for the scheduler is not among them:
-// it is a message to a topic, with the permissions and transactions of any other.
+// SENDs that are not messages, but ask the broker itself for something. A command that removes jobs of the scheduler is
+// not among them: it is a message to a topic, which the master reads.
 import { TOKEN_DESTINATION } from '@lockstep/core';
-import { artemisManagementQueue, isChosenName, isOwnTemporary, parseStatisticsName } from '@lockstep/kernel';
+import {
+  artemisManagementQueue,
+  deletionDestination,
+  isChosenName,
+  isOwnTemporary,
+  parseStatisticsName,
+  scheduleCommandTopic,
+} from '@lockstep/kernel';
 
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeader } from '../../headers/header-rule.ts';
 import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
-import { FrameError, unsupportedFeature } from '../frame-error.ts';
+import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
+import { requestDeletion } from '../monitoring/deletion-request.ts';
+import { requestStatistics } from '../monitoring/statistics-request.ts';
 import { readChosenName, toSendDestination } from '../names/destination.ts';
+import { asksToBrowse, browseJobs } from '../schedules/schedule-browsing.ts';
+import { refuseScheduleCommand } from '../schedules/schedule-command.ts';
 import { resolveOwnReplyTo } from './reply-to.ts';
 import { resolveSendDestinations } from './send-target.ts';
 
 import type { Frame } from '../../codec/index.ts';
-import type { StatisticsHandler } from '../monitoring/statistics-handler.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { SubscribeHandler } from '../subscribe/subscribe-handler.ts';
 
@@ -20,8 +30,6 @@ import type { SubscribeHandler } from '../subscribe/subscribe-handler.ts';
 export interface RequestParts {
   readonly context: SessionContext;
   readonly subscribing: SubscribeHandler;
-  /** Null: the node answers no requests for statistics. */
-  readonly statistics: StatisticsHandler | null;
 }
 
 export interface BrokerRequest {
@@ -45,10 +53,25 @@ const brokerRequests: readonly BrokerRequest[] = [
   },
   {
     form: 'written',
-    isAddress: (destination, { context, statistics }) =>
-      statistics !== null && context.restricted === null && parseStatisticsName(destination) !== null,
+    isAddress: (destination, { context }) =>
+      context.services.statistics !== undefined &&
+      context.restricted === null &&
+      parseStatisticsName(destination) !== null,
     isRequested: (frame) => Boolean(frame.header('reply-to')),
-    carryOut: requestStatistics,
+    carryOut: askForStatistics,
+  },
+  {
+    form: 'canonical',
+    isAddress: (destination) => destination === scheduleCommandTopic,
+    isRequested: asksToBrowse,
+    carryOut: askForJobs,
+  },
+  {
+    form: 'written',
+    isAddress: (destination, { context }) =>
+      destination === deletionDestination && context.services.management !== undefined,
+    isRequested: () => true,
+    carryOut: (frame, _written, { context }) => requestDeletion(frame, context, context.services.management!()),
   },
   {
     form: 'canonical',
@@ -112,13 +135,24 @@ function renewToken(frame: Frame, written: string, { context }: RequestParts): F
 }
 
 /** As with ActiveMQ's statistics plugin, the destination names the subject, and the answers go to `reply-to`. */
-function requestStatistics(frame: Frame, written: string, parts: RequestParts): FrameError | null {
+function askForStatistics(frame: Frame, written: string, parts: RequestParts): FrameError | null {
   const refusal = refuseRequestHeaders(frame, written);
   if (refusal !== null) return refusal;
   const replyTo = resolveReplyDestination(frame, parts);
   if (replyTo instanceof FrameError) return replyTo;
   const format = parts.subscribing.wantsJson(replyTo) ? 'json' : 'xml';
-  return parts.statistics!.request(frame, parseStatisticsName(written)!, replyTo, format);
+  return requestStatistics(frame, parseStatisticsName(written)!, { replyTo, format }, parts.context);
+}
+
+function askForJobs(frame: Frame, _written: string, parts: RequestParts): FrameError | null {
+  const { context } = parts;
+  const { management } = context.services;
+  const refusal = refuseScheduleCommand(frame, scheduleCommandTopic, context);
+  if (refusal !== null) return refusal;
+  if (!frame.header('reply-to')) return missingHeader('SEND', 'reply-to', frame.version);
+  if (management === undefined) return unsupportedFeature('SEND', 'AMQ_SCHEDULER_ACTION:BROWSE');
+  const replyTo = resolveReplyDestination(frame, parts);
+  return replyTo instanceof FrameError ? replyTo : browseJobs(frame, replyTo, context, management());
 }
 
 function resolveReplyDestination(frame: Frame, parts: RequestParts): string | FrameError {

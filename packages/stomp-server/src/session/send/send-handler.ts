@@ -8,7 +8,7 @@ import { readHeader } from '../../headers/header-rule.ts';
 import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
 import { envelopeOfSend } from '../../codec/envelope.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
-import { schedulesDeletedBy, refuseScheduleCommand } from '../schedules/schedule-command.ts';
+import { delaysCancelledBy, refuseScheduleCommand } from '../schedules/schedule-command.ts';
 import { completeNamedSchedule } from '../schedules/named-schedule.ts';
 import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
@@ -27,10 +27,9 @@ import { planDeclarations, planSend } from './send-plan.ts';
 import { resolveSendDestinations, SendTarget } from './send-target.ts';
 import { forgedSender, withJmsUserId, withOriginalSender, withSender } from './sender.ts';
 
-import type { MessageAttributes, NewMessage, SendPlan, StreamLimits } from '@lockstep/core';
+import type { DelaySelection, MessageAttributes, NewMessage, SendPlan, StreamLimits } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
-import type { StatisticsHandler } from '../monitoring/statistics-handler.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { SubscribeHandler } from '../subscribe/subscribe-handler.ts';
 import type { Transaction } from '../transactions/transaction.ts';
@@ -70,9 +69,9 @@ export class SendHandler {
   /** The target of the latest message, because producers usually repeat it. Null: there was none. */
   #target: SendTarget | null = null;
 
-  constructor(context: SessionContext, subscribing: SubscribeHandler, statistics: StatisticsHandler | null) {
+  constructor(context: SessionContext, subscribing: SubscribeHandler) {
     this.#context = context;
-    this.#parts = { context, subscribing, statistics };
+    this.#parts = { context, subscribing };
   }
 
   /** The destinations of a SEND outside a transaction; empty if they can't be determined. */
@@ -100,7 +99,9 @@ export class SendHandler {
     }
 
     // 2. Check.
-    const refused = target.isScheduleCommand ? refuseScheduleCommand(frame, target.plan.destination) : null;
+    const refused = target.isScheduleCommand
+      ? refuseScheduleCommand(frame, target.plan.destination, this.#context)
+      : null;
     if (refused !== null) return refused;
     const scanned = scanSendHeaders(frame);
     if (scanned !== null && scanned instanceof FurtherHeaders) return this.#sendWithOptions(frame, target, scanned);
@@ -263,8 +264,8 @@ export class SendHandler {
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
-    if (target.isScheduleCommand && schedulesDeletedBy(message) === 'all')
-      return this.#removeAll(message, receipt, bytes);
+    const cancelled = target.isScheduleCommand ? delaysCancelledBy(message) : null;
+    if (cancelled !== null) return this.#removeJobs(message, cancelled, receipt, bytes);
 
     const { id: session, broker, unanswered } = this.#context;
     const { destination } = target.plan;
@@ -329,8 +330,8 @@ export class SendHandler {
       unanswered.markRerouting();
   }
 
-  /** `REMOVEALL` deletes all schedules, and cancels delayed messages in the queues to which the client may write. */
-  #removeAll(message: NewMessage, receipt: string | undefined, bytes: number): null {
+  /** The master deletes the schedules, and this node the delayed messages in the queues to which the client may write. */
+  #removeJobs(message: NewMessage, only: DelaySelection, receipt: string | undefined, bytes: number): null {
     const { id: session, broker, unanswered } = this.#context;
     const destination = scheduleCommandTopic;
     broker.submit({
@@ -345,6 +346,7 @@ export class SendHandler {
       type: 'cancelDelayed',
       session,
       token,
+      only,
       mayWrite: (queue) => this.#context.permits('write', queue),
     });
     return null;

@@ -23,6 +23,7 @@ import { planExpiries } from '../send/send-plan.ts';
 import { findDurableName, hasDurable, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
 import { prefetchMessagesDefault, readSubscribe } from './subscribe.ts';
 import { stampOf, Subscription } from './subscription.ts';
+import { DestinationLists, listedKindOf } from '../monitoring/destination-lists.ts';
 import { TemporaryList } from './temporary-list.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import type { Plan, SubscribeRequest, SubscriptionOptions } from '@lockstep/core';
@@ -46,6 +47,8 @@ const unsubscribeHeaders = { ...durableHeaders, ...drainHeaders };
 export class SubscribeHandler {
   /** Null until the client asks for that list. */
   temporaryList: TemporaryList | null = null;
+  /** Null until the client asks for such a list. */
+  #destinationLists: DestinationLists | null = null;
   readonly #context: SessionContext;
   #lastNumber = 0;
   /** The subscriptions made by `awaitReplies`, by destination. */
@@ -90,6 +93,12 @@ export class SubscribeHandler {
     if (puller !== undefined) return this.#pull(frame, puller);
     if (frame.header('destination')?.trim() === temporaryListDestination)
       return (this.temporaryList ??= new TemporaryList(context)).subscribe(frame);
+    const listed = listedKindOf(frame.header('destination'));
+    if (listed !== null && context.services.management !== undefined) {
+      this.#destinationLists ??= new DestinationLists(context, context.services.management());
+      const isIdInUse = (id: string): boolean => this.#isIdOfList(id) || context.deliveries.findById(id) !== undefined;
+      return this.#destinationLists.subscribe(frame, listed, isIdInUse);
+    }
     const parsed = readSubscribe(frame, context);
     if (parsed instanceof FrameError) return parsed;
     const written = frame.header('destination')!;
@@ -170,10 +179,14 @@ export class SubscribeHandler {
     return false;
   }
 
+  #isIdOfList(id: string): boolean {
+    return id === this.temporaryList?.id || this.#destinationLists?.has(id) === true;
+  }
+
   /** `replaced`: the subscription whose place the new one takes. */
   #refuseSubscription(command: string, id: string, replaced?: Subscription): FrameError | null {
     const { deliveries, limits, restricted } = this.#context;
-    if ((deliveries.findById(id) ?? replaced) !== replaced || id === this.temporaryList?.id)
+    if ((deliveries.findById(id) ?? replaced) !== replaced || this.#isIdOfList(id))
       return new FrameError({
         code: 'invalid-frame',
         message: `${command}: subscription id ${quoteForError(id)} is already in use`,
@@ -247,6 +260,7 @@ export class SubscribeHandler {
     const destination = frame.header('destination');
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
     if (id !== undefined && id === this.temporaryList?.id) return this.temporaryList.unsubscribe(frame);
+    if (id !== undefined && this.#destinationLists?.has(id)) return this.#destinationLists.unsubscribe(frame, id);
     const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
     const ending = subscription?.destination ?? this.#topicOf(destination);
     // Only a topic can name a durable subscription here. Otherwise, ending a subscription to `/queue/a` could delete

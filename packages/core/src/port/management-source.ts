@@ -1,0 +1,41 @@
+import type { Message } from '../model/effects.ts';
+import type { DuePeriod } from '../model/due-period.ts';
+
+/** A schedule, or a message that waits for the end of its delay. Its `destination` is where it will be delivered. */
+export interface ScheduledMessage {
+  readonly message: Message;
+  readonly destination: string;
+  readonly isSchedule: boolean;
+}
+
+export interface ScheduleSearch {
+  readonly host: string;
+  /** Null: any time. */
+  readonly period: DuePeriod | null;
+  readonly isVisible: (destination: string) => boolean;
+}
+
+/** A part of the difference between two readings of the names. */
+export interface NameChanges {
+  readonly changes: readonly (readonly [name: string, exists: boolean])[];
+  /** This is the last part. */
+  readonly isComplete: boolean;
+}
+
+export interface ManagementFailure {
+  readonly code: 'in-use' | 'unavailable' | 'outcome-unknown' | 'invalid-destination';
+  readonly reason: string;
+}
+
+/**
+ * What the programs need that manage a broker through their messaging connection, on any node. Names are canonical,
+ * and the caller checks the permissions. The promises never reject, and each step of a generator fits into a turn.
+ */
+export interface ManagementSource {
+  /** Includes all that the master had applied at the call. Null: no master has answered. */
+  findScheduled(search: ScheduleSearch): Promise<AsyncIterable<readonly ScheduledMessage[]> | null>;
+  /** Yields the existing queues or topics of all virtual hosts as changes, and then their changes, without end. */
+  followNames(kind: 'queue' | 'topic'): AsyncIterable<NameChanges>;
+  /** Deletes a queue or topic that has no consumers. An unknown name is no failure. `user` is for the log. */
+  deleteDestination(destination: string, user: string | null): Promise<ManagementFailure | null>;
+}

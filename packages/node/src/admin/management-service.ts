@@ -1,0 +1,171 @@
+import {
+  DestinationPattern,
+  inspectCommand,
+  isWithin,
+  readMessage,
+  readRouteTopic,
+  splitComposite,
+} from '@lockstep/core';
+import type {
+  ManagementFailure,
+  ManagementSource,
+  NameChanges,
+  Replica,
+  ScheduledMessage,
+  ScheduleSearch,
+  StatusReader,
+} from '@lockstep/core';
+import { hostOf, isDurableQueue, isNamedQueue, isNamedTopic, isTopic, scheduleQueue, sleep } from '@lockstep/kernel';
+import type { Clock, Logger, LogPosition } from '@lockstep/kernel';
+
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
+import type { ClientService } from './client-service.ts';
+import { DestinationNames } from './destination-names.ts';
+import { queuePages } from './queue-pages.ts';
+import type { QueueService } from './queue-service.ts';
+import type { QueueAdminRefusal } from './types.ts';
+
+export interface ManagementServicePorts {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly broker: {
+    readonly replica: Pick<Replica, 'applied' | 'listSchedules'>;
+    readonly status: Pick<StatusReader, 'eachDelayed'>;
+  };
+  readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
+  readonly requests: NodeRequests;
+  readonly queues: Pick<QueueService, 'carryOut' | 'list'>;
+  readonly clients: Pick<ClientService, 'all'>;
+}
+
+/** A stored message that waits for its time. `queue` is `scheduleQueue` for a schedule. */
+interface WaitingMessage {
+  readonly queue: string;
+  readonly position: number;
+  readonly size: number;
+}
+
+/** The limits for the records that are read together. A larger message is read alone. */
+const batchMessagesMax = 256;
+const batchBytesMax = 1024 * 1024;
+/** The chunks of queues, or the schedules, that a search passes in a turn. */
+const stepsPerTurn = 1000;
+const catchUpMsMax = 5000;
+const pollMs = 5;
+const namesPerPage = 2000;
+
+const failureCodes: Readonly<Record<QueueAdminRefusal['why'], ManagementFailure['code']>> = {
+  busy: 'in-use',
+  outdated: 'in-use',
+  refused: 'invalid-destination',
+  'not-found': 'invalid-destination',
+  'no-leader': 'unavailable',
+  unknown: 'outcome-unknown',
+};
+
+/** Lets clients list and delete what operators can, with the same services. */
+export class ManagementService implements ManagementSource {
+  readonly #ports: ManagementServicePorts;
+  readonly #names: Readonly<Record<'queue' | 'topic', DestinationNames>>;
+
+  constructor(ports: ManagementServicePorts) {
+    this.#ports = ports;
+    const { clock, queues, clients } = ports;
+    async function* listQueues(): AsyncGenerator<readonly { readonly name: string }[], void> {
+      for await (const page of queuePages(queues, { withEmptied: true }))
+        yield page.filter(({ name }) => isNamedQueue(name));
+    }
+    async function* listTopics(): AsyncGenerator<readonly { readonly name: string }[], void> {
+      const { items } = await clients.all('topics');
+      for (let from = 0; from < items.length; from += namesPerPage) yield items.slice(from, from + namesPerPage);
+    }
+    this.#names = { queue: new DestinationNames(clock, listQueues), topic: new DestinationNames(clock, listTopics) };
+  }
+
+  followNames(kind: 'queue' | 'topic'): AsyncIterable<NameChanges> {
+    return this.#names[kind].follow();
+  }
+
+  /** Cancels the timers. */
+  close(): void {
+    for (const names of Object.values(this.#names)) names.close();
+  }
+
+  async deleteDestination(destination: string, user: string | null): Promise<ManagementFailure | null> {
+    // A topic stores nothing, and ends with its last subscriber.
+    if (isNamedTopic(destination))
+      return (await this.#hasSubscribers(destination))
+        ? { code: 'in-use', reason: 'it has subscribers or durable subscriptions: end them first' }
+        : null;
+    const { queues, log } = this.#ports;
+    const result = await queues.carryOut({ type: 'delete', queue: destination, forced: false }, () => false);
+    if (result.done || result.messages > 0)
+      log.info('queue deleted by a client', { queue: destination, user: user ?? '', messages: result.messages });
+    if (result.done || result.why === 'not-found') return null;
+    // A client cannot force a deletion.
+    return { code: failureCodes[result.why], reason: result.reason.replace(', or force the deletion', '') };
+  }
+
+  async #hasSubscribers(topic: string): Promise<boolean> {
+    const { clock, queues, clients } = this.#ports;
+    const hosts = [hostOf(topic)];
+    const covers = (part: string): boolean => DestinationPattern.parse(part)?.covers(topic) === true;
+    for (const [i, { name, consumers }] of (await clients.all('topics', '', hosts)).items.entries()) {
+      if (consumers > 0 && covers(name)) return true;
+      if ((i + 1) % stepsPerTurn === 0) await new Promise<void>((resolve) => clock.atNextTurn(resolve));
+    }
+    for await (const page of queuePages(queues, { hosts, prefixes: [] }))
+      if (page.some((one) => isDurableQueue(one.name) && splitComposite(one.topic ?? '').some(covers))) return true;
+    return false;
+  }
+
+  async findScheduled(search: ScheduleSearch): Promise<AsyncIterable<readonly ScheduledMessage[]> | null> {
+    const { clock, broker, requests } = this.#ports;
+    const { reply: position } = await requests.appliedPosition.ask();
+    if (position === undefined) return null;
+    for (const endMs = clock.monotonicMs() + catchUpMsMax; broker.replica.applied < position;) {
+      if (clock.monotonicMs() > endMs) return null;
+      await sleep(clock, pollMs);
+    }
+    return this.#readInBatches(search);
+  }
+
+  async *#readInBatches(search: ScheduleSearch): AsyncGenerator<readonly ScheduledMessage[], void> {
+    let batch: WaitingMessage[] = [];
+    let bytes = 0;
+    let steps = 0;
+    for (const waiting of this.#eachWaiting(search)) {
+      if (waiting !== null) batch.push(waiting);
+      bytes += waiting?.size ?? 0;
+      if (++steps < stepsPerTurn && batch.length < batchMessagesMax && bytes < batchBytesMax) continue;
+      yield await this.#read(batch, search);
+      [batch, bytes, steps] = [[], 0, 0];
+      await new Promise<void>((resolve) => this.#ports.clock.atNextTurn(resolve));
+    }
+    yield await this.#read(batch, search);
+  }
+
+  /** Null is a step that has found nothing. */
+  *#eachWaiting({ host, period, isVisible }: ScheduleSearch): Generator<WaitingMessage | null, void> {
+    const { replica, status } = this.#ports.broker;
+    for (const { position, size, nextMs } of replica.listSchedules(host))
+      yield period === null || isWithin(period, nextMs) ? { queue: scheduleQueue, position, size } : null;
+    yield* status.eachDelayed(period, (queue) => hostOf(queue) === host && isVisible(queue));
+  }
+
+  /** Only its record names the destination of a schedule. A message that has left meanwhile is skipped. */
+  async #read(batch: readonly WaitingMessage[], { isVisible }: ScheduleSearch): Promise<readonly ScheduledMessage[]> {
+    const records = await this.#ports.records.readPayloads(batch.map(({ position }) => position as LogPosition));
+    return batch.flatMap(({ queue, position }, i) => {
+      const record = records[i];
+      if (!(record instanceof Uint8Array)) return [];
+      const isSchedule = queue === scheduleQueue;
+      const route = isSchedule ? (inspectCommand(record)?.queue ?? '') : queue;
+      const destination = isTopic(route) ? readRouteTopic(route) : route;
+      if (!splitComposite(destination).every(isVisible)) return [];
+      const message = readMessage(record, { position: position as LogPosition, destination: queue, deadLetter: null });
+      return { message, destination, isSchedule };
+    });
+  }
+}

@@ -1,0 +1,77 @@
+import { Fifo, planUnqualified } from '@lockstep/core';
+import type { NewMessage, Plan } from '@lockstep/core';
+
+import type { Frame } from '../../codec/index.ts';
+import type { SessionContext, SessionRequestFailure } from '../session-context.ts';
+
+/** Carries out a request. It never rejects. */
+type Task = () => Promise<SessionRequestFailure | null>;
+
+/** The checks for the destination to which a request's replies go. */
+export function planReplies(replyTo: string): Plan {
+  return [{ action: 'write', destination: replyTo, role: 'reply-to' }, ...planUnqualified('write', replyTo)];
+}
+
+/**
+ * The requests of a session that the node's services carry out, such as those for statistics. They run one at a time.
+ * Each waits for the session's earlier requests, so that it sees their effects.
+ */
+export class ServiceRequests {
+  readonly #context: SessionContext;
+  readonly #waiting = new Fifo<{ readonly token: number; readonly task: Task }>();
+  /** The last reply that the running task has sent, and the function that lets the task go on. */
+  #sending: { readonly token: number; readonly resume: () => void } | null = null;
+  #isStopped = false;
+
+  constructor(context: SessionContext) {
+    this.#context = context;
+  }
+
+  /** The session is over, and a task must end. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** The frame's RECEIPT or ERROR follows when the task is done. `bytes`: what the task keeps of the frame. */
+  add(frame: Frame, destination: string, bytes: number, task: Task): null {
+    const context = this.#context;
+    context.expedite();
+    const token = context.unanswered.add(frame.command, destination, frame.header('receipt'), bytes);
+    this.#waiting.push({ token, task });
+    this.proceed();
+    return null;
+  }
+
+  /** Must be called whenever a request of the session has been answered. */
+  proceed(): void {
+    const { unanswered, events } = this.#context;
+    if (this.#sending !== null && !unanswered.isUnanswered(this.#sending.token)) this.#resume();
+    const next = this.#waiting.peek();
+    if (next === undefined || this.#isStopped || !unanswered.isOldest(next.token)) return;
+    this.#waiting.shift();
+    void next.task().then((failure) => (this.#isStopped ? undefined : events.onCompleted?.(next.token, failure)));
+  }
+
+  /** Sends the replies as messages of the session. Resolves when the broker has answered the last one. */
+  sendReplies(destination: string, messages: readonly NewMessage[]): Promise<void> {
+    const { id: session, broker, unanswered } = this.#context;
+    if (this.#isStopped || messages.length === 0) return Promise.resolve();
+    let token = 0;
+    for (const message of messages) {
+      token = unanswered.add('SEND: reply-to', destination, undefined, message.body.length);
+      broker.submit({ type: 'send', session, token, destination, message });
+    }
+    return new Promise((resume) => (this.#sending = { token, resume }));
+  }
+
+  /** The session is over, and must submit nothing more. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#resume();
+  }
+
+  #resume(): void {
+    this.#sending?.resume();
+    this.#sending = null;
+  }
+}
