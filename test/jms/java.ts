@@ -12,16 +12,23 @@ import { checkMavenBuild } from '../harness/maven.ts';
 
 const project = join(import.meta.dirname, '../../jms');
 const classes = join(project, 'target/classes');
-const jarsIn = (folder: string): string => join(project, 'target/lib', folder, '*');
-const debianJars = ['activemq-client', 'geronimo-jms_1.1_spec', 'geronimo-j2ee-management-1.1-spec'];
+export const libraryFolder = (name: string): string => join(project, 'target/lib', name);
+const jarsIn = (folder: string): string => join(libraryFolder(folder), '*');
+const debianJar = (name: string): string => `/usr/share/activemq/lib/${name}.jar`;
+const javaxJars = ['geronimo-jms_1.1_spec', 'geronimo-j2ee-management-1.1-spec'].map(debianJar);
 
 export const clientVersions = ['6', '5.19', '5.17'] as const;
-export type ClientVersion = (typeof clientVersions)[number];
+/** 5.13 speaks OpenWire 11, and the others 10. */
+export const olderClientVersions = ['5.13', '5.11', '5.9'] as const;
+export type ClientVersion = (typeof clientVersions)[number] | (typeof olderClientVersions)[number];
 
 const clientJars: Readonly<Record<ClientVersion, readonly string[]>> = {
   '6': [jarsIn('6')],
   '5.19': [jarsIn('5.19')],
-  '5.17': debianJars.map((name) => `/usr/share/activemq/lib/${name}.jar`),
+  '5.17': [debianJar('activemq-client'), ...javaxJars],
+  '5.13': [jarsIn('5.13'), ...javaxJars],
+  '5.11': [jarsIn('5.11'), ...javaxJars],
+  '5.9': [jarsIn('5.9'), ...javaxJars],
 };
 
 /** A value whose Java type JSON cannot tell. A plain number is an `int`, or a `long` if the method needs one. */

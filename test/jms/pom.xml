@@ -10,6 +10,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <gson.version>2.13.1</gson.version>
     <!-- One folder for each class path: see java.ts. -->
+    <lib>${project.build.directory}/lib</lib>
     <shared>${project.build.directory}/lib/shared</shared>
     <jakarta>${project.build.directory}/lib/6</jakarta>
     <javax>${project.build.directory}/lib/5.19</javax>
@@ -84,6 +85,61 @@
               <artifactId>jakarta.jms-api</artifactId>
               <version>2.0.3</version>
               <outputDirectory>${javax}</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.apache.activemq</groupId>
+              <artifactId>activemq-client</artifactId>
+              <version>5.13.5</version>
+              <outputDirectory>${lib}/5.13</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.apache.activemq</groupId>
+              <artifactId>activemq-client</artifactId>
+              <version>5.11.4</version>
+              <outputDirectory>${lib}/5.11</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.apache.activemq</groupId>
+              <artifactId>activemq-client</artifactId>
+              <version>5.9.1</version>
+              <outputDirectory>${lib}/5.9</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.jolokia</groupId>
+              <artifactId>jolokia-jvm</artifactId>
+              <version>1.7.2</version>
+              <outputDirectory>${lib}/jolokia-agent</outputDirectory>
+              <destFileName>jolokia-jvm.jar</destFileName>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.jolokia</groupId>
+              <artifactId>jolokia-client-java</artifactId>
+              <version>1.7.2</version>
+              <outputDirectory>${lib}/jolokia-client</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>com.googlecode.json-simple</groupId>
+              <artifactId>json-simple</artifactId>
+              <version>1.1.1</version>
+              <outputDirectory>${lib}/jolokia-client</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.apache.httpcomponents</groupId>
+              <artifactId>httpclient</artifactId>
+              <version>4.5.14</version>
+              <outputDirectory>${lib}/jolokia-client</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.apache.httpcomponents</groupId>
+              <artifactId>httpcore</artifactId>
+              <version>4.4.16</version>
+              <outputDirectory>${lib}/jolokia-client</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>commons-logging</groupId>
+              <artifactId>commons-logging</artifactId>
+              <version>1.2</version>
+              <outputDirectory>${lib}/jolokia-client</outputDirectory>
             </artifactItem>
           </artifactItems>
         </configuration>

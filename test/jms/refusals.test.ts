@@ -50,21 +50,21 @@ t.test('XA', async (t) => {
   t.match(await outcomeOfCall(resource.end(id, xaSuccess)), /XAException: .*does not support XA.*transacted session/);
 });
 
-t.test('blob messages, advisories and deletions leave the connection open', async (t) => {
+t.test('blob messages, advisories and the deletion of a pattern leave the connection open', async (t) => {
   const session = await (await JmsClient.connect(java, uri)).session();
   const blob = await session.jms.createBlobMessage(await construct('java.net.URL', 'file:/blob'));
   t.match(await outcomeOfCall(session.send('orders', blob)), /does not support blob messages.*BytesMessage/);
   const advisories = session.consumer('topic://ActiveMQ.Advisory.Connection');
   t.match(await outcomeOfCall(advisories), /does not support advisories as Java objects.*STOMP/);
-  const deletion = session.client.connection.destroyDestination(await session.destination('orders'));
-  t.match(await outcomeOfCall(deletion), /does not support deleting.*lockstep delete/);
+  const deletion = session.client.connection.destroyDestination(await session.destination('orders.>'));
+  t.match(await outcomeOfCall(deletion), /^InvalidDestinationException: .*not the name of one queue or topic/);
   await session.send('orders', 'text');
   t.equal(await nextText(await session.consumer('orders')), 'text');
 });
 
 t.test('an older wire version', async (t) => {
-  const outcome = await outcomeOfCall(JmsClient.connect(java, `${uri}?wireFormat.version=10`));
-  t.match(outcome, /does not support OpenWire before version 12.*STOMP/);
+  const outcome = await outcomeOfCall(JmsClient.connect(java, `${uri}?wireFormat.version=9`));
+  t.match(outcome, /does not support OpenWire before version 10.*5\.9/);
 });
 
 t.test('the consumer of a network connector', async (t) => {

@@ -19,6 +19,8 @@ export interface ActiveMqOptions {
   readonly storeAttributes?: string;
   /** The content of the `broker` element after the store, as XML. */
   readonly elements: string;
+  /** The value of `-javaagent`. With an agent, the broker has its beans of JMX. */
+  readonly agent?: string | undefined;
   /** Default: 512. */
   readonly heapMebibytes?: number;
 }
@@ -26,13 +28,16 @@ export interface ActiveMqOptions {
 /** Starts Debian's ActiveMQ with the data in its directory. Resolves before it accepts connections. */
 export async function spawnActiveMq(options: ActiveMqOptions): Promise<ChildProcess> {
   const { name, directory, attributes = '', storeAttributes = '', elements, heapMebibytes = 512 } = options;
-  const { store = join(directory, 'data/kahadb') } = options;
-  const broker = `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="${name}" useJmx="false" ${attributes}
+  const { store = join(directory, 'data/kahadb'), agent } = options;
+  const broker = `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="${name}" useJmx="${agent !== undefined}" ${attributes}
     dataDirectory="${directory}/data">
+    ${agent === undefined ? '' : '<managementContext><managementContext createConnector="false"/></managementContext>'}
     <persistenceAdapter><kahaDB directory="${store}" ${storeAttributes}/></persistenceAdapter>
     ${elements}
   </broker>`;
-  return spawnActiveMqBrokers(directory, broker, heapMebibytes);
+  // The agent looks up the name of its machine, and must ask no name server.
+  const agentOptions = agent === undefined ? [] : [`-javaagent:${agent}`, '-Djdk.net.hosts.file=/etc/hosts'];
+  return spawnActiveMqBrokers(directory, broker, heapMebibytes, agentOptions);
 }
 
 /** Starts one process for these `broker` elements. Resolves before they accept connections. */
@@ -40,6 +45,7 @@ export async function spawnActiveMqBrokers(
   directory: string,
   brokers: string,
   heapMebibytes = 512,
+  javaOptions: readonly string[] = [],
 ): Promise<ChildProcess> {
   installDebian('activemq', jar);
   await mkdir(join(directory, 'conf'), { recursive: true });
@@ -62,5 +68,5 @@ export async function spawnActiveMqBrokers(
     'java.io.tmpdir': join(directory, 'data'),
   });
   const args = [`-Xmx${heapMebibytes}M`, ...properties.map(([key, value]) => `-D${key}=${value}`), '-jar', jar];
-  return spawnServer('java', [...args, 'start', `xbean:file:${file}`], {}, directory);
+  return spawnServer('java', [...javaOptions, ...args, 'start', `xbean:file:${file}`], {}, directory);
 }

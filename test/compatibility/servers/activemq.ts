@@ -56,6 +56,8 @@ export interface ActiveMqWishes {
   readonly certificate?: Certificate;
   /** Adds a connector for JMS clients. */
   readonly openWirePort?: number;
+  /** See `ActiveMqOptions.agent`. */
+  readonly agent?: string;
   /** `policyEntry` elements. */
   readonly policies?: string;
   /** Elements of the broker in place of the user `guest`, and a user that they admit. */
@@ -81,6 +83,7 @@ export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<Restar
       directory,
       attributes,
       storeAttributes,
+      agent: wishes.agent,
       elements: policy + elements(port, tlsPort, keys, wishes),
     });
   let child = await spawn();

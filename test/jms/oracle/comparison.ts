@@ -4,12 +4,14 @@ import { destinationSequences } from './destination-sequences.ts';
 import { edgeSequences } from './edge-sequences.ts';
 import { messageSequences } from './message-sequences.ts';
 import { sessionSequences } from './session-sequences.ts';
+import { toolSequences } from './tool-sequences.ts';
 import type { JmsSequence, Observation } from './trial.ts';
 
 export const jmsSequences: Readonly<Record<string, JmsSequence>> = {
   ...messageSequences,
   ...sessionSequences,
   ...destinationSequences,
+  ...toolSequences,
   ...edgeSequences,
 };
 

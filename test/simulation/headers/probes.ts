@@ -391,6 +391,16 @@ const jobRemoval: Scenario = async (trial) => {
   return inbox.labels;
 };
 
+/** Whether a delayed message outlasts the removal of another period. Half a period is refused. */
+const periodRemoval: Scenario = async (trial) => {
+  const destination = '/queue/reminders';
+  const inbox = await trial.subscribe({ destination });
+  await send(trial, 'job', { destination, AMQ_SCHEDULED_DELAY: '400' });
+  const outcome = await attempt(send(trial, 'command', trial.probed));
+  await trial.broker.pass(500);
+  return [outcome === 'refused', inbox.labels];
+};
+
 /** How many runs come within a second after the probed SEND, which may replace or remove a schedule. */
 const naming: Scenario = async (trial) => {
   const inbox = await trial.subscribe(trial.other);
@@ -434,6 +444,8 @@ export const sendProbes: Probes = {
   persistent: scenario(persistence, { isGlobal: true }),
   JMSXGroupID: scenario(sharing),
   JMSXGroupSeq: scenario(sharing),
+  ACTION_START_TIME: scenario(periodRemoval, { isGlobal: true }),
+  ACTION_END_TIME: scenario(periodRemoval, { isGlobal: true }),
   AMQ_SCHEDULER_ACTION: scenario(jobRemoval, { isGlobal: true }),
   scheduledJobId: scenario(jobRemoval, { isGlobal: true }),
   'lockstep-schedule': scenario(naming),

@@ -28,10 +28,6 @@ export function queueAttributes(figures: DestinationFigures, bytesMax: number): 
     MemoryUsageByteCount: memory.bytes,
     MemoryLimit: memory.bytesMax,
     MemoryPercentUsage: memory.percent,
-    // check_activeMQ fails without these.
-    ProducerCount: 0,
-    MinMessageSize: 0,
-    MaxMessageSize: 0,
   };
 }
 

@@ -91,9 +91,8 @@ export class Beans {
       TotalDequeueCount: async () => (await view.totals()).left,
       TotalConsumerCount: () => this.#countConsumers(),
       CurrentConnectionsCount: () => this.#countConnections(),
-      // check_activeMQ fails without these two.
+      // Older versions of check_activeMQ fail without it. Lockstep does not count the connections that have ended.
       TotalConnectionsCount: () => this.#countConnections(),
-      TotalProducerCount: 0,
       ...usageAttributes('Store', storeUsage(seesAll(access) ? disk : null, disk?.hardLimitBytes ?? Infinity)),
       // Messages are in the store, so they fill neither of these.
       ...usageAttributes('Memory', spaceUsage()),

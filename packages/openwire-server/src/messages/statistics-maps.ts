@@ -5,7 +5,7 @@ import type { StoredBody } from './jms-bodies.ts';
 
 /** No reply of the broker is longer. */
 const xmlBytesMax = 16 * 1024;
-const entryPattern = /\s*<entry>\s*<string>(\w+)<\/string>\s*<(string|long|int|double)>([^<]*)<\/\2>\s*<\/entry>/gy;
+const entryPattern = /\s*<entry>\s*<string>([^<]+)<\/string>\s*<(string|long|int|double)>([^<]*)<\/\2>\s*<\/entry>/gy;
 
 /**
  * The broker answers a request for statistics with a map in XML, because it does not know who will consume the reply.
