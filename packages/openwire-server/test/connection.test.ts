@@ -61,8 +61,8 @@ t.test('a refused login after a fail-over reaches the ExceptionListener', async 
 t.test('what is not built is refused with its name', async (t) => {
   const textOf = (bench: TranslationBench): string => bench.output.toString('latin1');
   const old = new TranslationBench();
-  old.client(clientGreeting('3.9', 10), clientLogin());
-  t.match(textOf(old), /OpenWire before version 12/);
+  old.client(clientGreeting('5.8', 9), clientLogin());
+  t.match(textOf(old), /OpenWire before version 10/);
   t.equal(old.answers().at(-1), 'ExceptionResponse javax.jms.JMSException');
   const network = new TranslationBench();
   network.client(clientGreeting(), { kind: 'BrokerInfo', isNetworkConnection: true });

@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { ackTypes, transactionOperations } from '../src/codec/layouts.ts';
-import { TranslationBench } from './bench.ts';
+import { clientGreeting, clientLogin, TranslationBench } from './bench.ts';
 import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
 import type { Draft } from '../src/codec/layouts.ts';
 
@@ -278,4 +278,24 @@ t.test('a transaction with a message that the translation has refused is rolled 
   const bench = await TranslationBench.loggedIn();
   bench.client(begin, jmsMessage({ transactionId }), jmsMessage({ transactionId, variant: 'blob' }), commit);
   t.same([await bench.frames(), bench.answers().at(-1)], [['BEGIN', 'SEND', 'ABORT'], rolledBack]);
+});
+
+t.test('the 0 of OpenWire 10 means that nothing was received, except from a ConnectionConsumer', async (t) => {
+  for (const [sessionId, expected] of [
+    [1, ['UNSUBSCRIBE none']],
+    [-1, ['UNSUBSCRIBE true', 'NACK 1 release']],
+  ] as const) {
+    const bench = new TranslationBench();
+    bench.client(clientGreeting('', 10), clientLogin());
+    await bench.frames();
+    bench.session('CONNECTED', { session: 'a-1-1' });
+    const consumerId = { ...firstConsumer, sessionId };
+    bench.client({ ...consumerInfo(10), consumerId });
+    await bench.frames();
+    bench.answer();
+    bench.commands();
+    bench.deliver(['1']);
+    bench.client({ kind: 'RemoveInfo', objectId: consumerId, lastDeliveredSequence: 0 });
+    t.same(await settlements(bench), expected);
+  }
 });

@@ -134,6 +134,6 @@ t.test('a temporary queue is claimed by its name, and a restricted user gets a s
 
 t.test('other advisories are refused', async (t) => {
   const bench = await watching();
-  bench.client(topicConsumer('ActiveMQ.Advisory.Queue', 2));
+  bench.client(topicConsumer('ActiveMQ.Advisory.Connection', 2));
   t.match(bench.output.toString(), /does not support advisories as Java objects/);
 });

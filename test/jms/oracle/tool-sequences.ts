@@ -62,7 +62,7 @@ export async function browseJobs(
   const replies = await session.jms.createTemporaryQueue();
   const consumer = await session.consumer(replies);
   await commandScheduler(session, 'BROWSE', period, replies);
-  await session.send(replies, 'last', { isPersistent: false });
+  await session.send(replies, 'last', { isPersistent: false, priority: 0 });
   const jobs: JavaMessage[] = [];
   for (let job = await nextMessage(consumer); (await job.getText()) !== 'last'; job = await nextMessage(consumer))
     jobs.push(job);

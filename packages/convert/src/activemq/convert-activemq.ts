@@ -118,7 +118,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   [
     /managementContext|@useJmx$/,
     'unneeded',
-    'The admin port has the console, an HTTP API and metrics in place of JMX.',
+    'The admin port has the console, an HTTP API, metrics and a read-only Jolokia in place of JMX.',
   ],
   [/@(?:update|rebalance)ClusterClients\w*$/, 'unneeded', 'CONNECTED names all nodes in the header `failover`.'],
   [/@(?:brokerId|useLocalHostBrokerName)$/, 'unneeded', '`broker` is the id.'],

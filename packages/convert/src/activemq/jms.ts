@@ -6,7 +6,7 @@ import type { Bean } from './beans.ts';
 
 const MISSING = [
   'XA transactions, blob messages, and advisories as Java objects.',
-  "ActiveMQ's clients for C++ and .NET, network connectors of other brokers, and `vm://`.",
+  'Clients with OpenWire before version 10, network connectors of other brokers, and `vm://`.',
   'Updates of the list of brokers (`updateClusterClients`). Name all nodes in the `failover:` URI.',
   'Prefetch sizes in a `policyEntry`. Set `jms.prefetchPolicy.all` in the URI.',
   'The details in docs/reference/jms-differences.md.',
@@ -27,11 +27,6 @@ export function reportJmsGaps(source: Bean, broker: ConvertedBroker, report: Rep
     ]);
   for (const policy of source.find('redeliveryPlugin').flatMap((plugin) => plugin.find('redeliveryPolicy')))
     report.add(policy.place, 'redeliveryPolicy', ['todo', describeRedelivery(policy)]);
-  for (const plugin of source.find('statisticsBrokerPlugin'))
-    plugin.reportAll([
-      'todo',
-      'Every node answers the requests for destinations and for the broker. But a JMS client gets the answer as XML, and not as a `MapMessage`: let it ask the admin API.',
-    ]);
   for (const connector of source.find('transportConnector')) {
     const updates = ['updateClusterClients', 'rebalanceClusterClients'].filter((name) => connector.flag(name) === true);
     if (updates.length > 0)

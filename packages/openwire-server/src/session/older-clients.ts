@@ -10,6 +10,8 @@ export const oldestWireVersion = 10;
 /** The value of `RemoveInfo.lastDeliveredSequence` with which a client says that it does not know. */
 export const unknownSequence = -2;
 
+const noSession = -1;
+
 /** Returns the commands that a client of a later version would have sent in place of this one. */
 export function modernize(
   command: AnyStructure,
@@ -17,7 +19,9 @@ export function modernize(
   context: JmsContext,
 ): readonly AnyStructure[] {
   if (command.kind === 'RemoveInfo' && command.lastDeliveredSequence === 0)
-    return [{ ...command, lastDeliveredSequence: unknownSequence }];
+    return [
+      closesConnectionConsumer(command, consumers) ? { ...command, lastDeliveredSequence: unknownSequence } : command,
+    ];
   if (command.kind !== 'MessageAck' || command.ackType !== ackTypes.standard) return [command];
   const expired = findSkipped(command, consumers, context).map(({ sequence }) => ({
     ...command,
@@ -25,6 +29,15 @@ export function modernize(
     lastMessageId: { ...command.lastMessageId!, brokerSequence: sequence },
   }));
   return [...expired, command];
+}
+
+/**
+ * These clients write 0 both for "nothing" and for "unknown". A session knows what its consumers have received. The
+ * `ConnectionConsumer` of an application server does not, and has no session of its own.
+ */
+function closesConnectionConsumer({ objectId }: Structure<'RemoveInfo'>, consumers: JmsConsumers): boolean {
+  if (objectId?.kind === 'ConsumerId') return objectId.sessionId === noSession;
+  return objectId?.kind === 'ConnectionId' && consumers.hasSession(noSession);
 }
 
 /**
