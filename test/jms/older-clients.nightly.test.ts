@@ -6,6 +6,16 @@ import { openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 import { findMismatches, jmsSequences, startOracle } from './oracle/comparison.ts';
 import { findIntendedDifference } from './oracle/differences.ts';
 import { JmsTrial } from './oracle/trial.ts';
+import type { Mismatch } from './oracle/comparison.ts';
+
+/**
+ * A connection of OpenWire 10 does not say which deliveries it has seen. ActiveMQ then marks none of a queue, and
+ * Lockstep all. Lockstep must mark each message that ActiveMQ marks.
+ */
+function isSaferMark({ field, actual }: Mismatch): boolean {
+  if (field === 'headers.JMSRedelivered') return actual === 'true';
+  return ['headers.RedeliveryCounter', 'properties.JMSXDeliveryCount', 'properties.redeliveryDelay'].includes(field);
+}
 
 t.setTimeout(0);
 const oracle = await startOracle();
@@ -17,13 +27,15 @@ for (const version of olderClientVersions) {
   t.test(`client ${version}`, async (t) => {
     const java = startJava(t, version);
     for (const [name, sequence] of Object.entries(jmsSequences)) {
+      // This client does not report the expiry, so ActiveMQ never makes the dead letter for which the sequence waits.
+      if (version === '5.9' && name === "expiry in a consumer's buffer") continue;
       await t.test(name, async (t) => {
         const uris = [oracle.uri, openWireUriOf(cluster.nodes[0]!)];
         const [expected, actual] = await Promise.all(
           uris.map(async (uri) => JmsTrial.run(java, uri, `${version} ${name}`, sequence)),
         );
         const unintended = findMismatches(expected!, actual!).filter(
-          (one) => findIntendedDifference(one) === undefined,
+          (one) => findIntendedDifference(one) === undefined && (version === '5.13' || !isSaferMark(one)),
         );
         t.strictSame(unintended.slice(0, 5), []);
       });

@@ -280,22 +280,27 @@ t.test('a transaction with a message that the translation has refused is rolled 
   t.same([await bench.frames(), bench.answers().at(-1)], [['BEGIN', 'SEND', 'ABORT'], rolledBack]);
 });
 
-t.test('the 0 of OpenWire 10 means that nothing was received, except from a ConnectionConsumer', async (t) => {
-  for (const [sessionId, expected] of [
-    [1, ['UNSUBSCRIBE none']],
-    [-1, ['UNSUBSCRIBE true', 'NACK 1 release']],
-  ] as const) {
-    const bench = new TranslationBench();
-    bench.client(clientGreeting('', 10), clientLogin());
-    await bench.frames();
-    bench.session('CONNECTED', { session: 'a-1-1' });
-    const consumerId = { ...firstConsumer, sessionId };
-    bench.client({ ...consumerInfo(10), consumerId });
-    await bench.frames();
-    bench.answer();
-    bench.commands();
-    bench.deliver(['1']);
-    bench.client({ kind: 'RemoveInfo', objectId: consumerId, lastDeliveredSequence: 0 });
-    t.same(await settlements(bench), expected);
-  }
-});
+t.test(
+  'the 0 of OpenWire 10 means that nothing was received, except from a connection or its own consumer',
+  async (t) => {
+    const withoutSession = { ...firstConsumer, sessionId: -1 };
+    const marked = ['UNSUBSCRIBE true', 'NACK 1 release'];
+    for (const [consumerId, objectId, expected] of [
+      [firstConsumer, firstConsumer, ['UNSUBSCRIBE none']],
+      [firstConsumer, { kind: 'ConnectionId' }, marked],
+      [withoutSession, withoutSession, marked],
+    ] as const) {
+      const bench = new TranslationBench();
+      bench.client(clientGreeting('', 10), clientLogin());
+      await bench.frames();
+      bench.session('CONNECTED', { session: 'a-1-1' });
+      bench.client({ ...consumerInfo(10), consumerId });
+      await bench.frames();
+      bench.answer();
+      bench.commands();
+      bench.deliver(['1']);
+      bench.client({ kind: 'RemoveInfo', objectId, lastDeliveredSequence: 0 });
+      t.same(await settlements(bench), expected);
+    }
+  },
+);

@@ -74,23 +74,35 @@ function periodOfDays(from: number, to: number): Readonly<Record<string, JavaVal
   return { ACTION_START_TIME: String(Date.now() + from * dayMs), ACTION_END_TIME: String(Date.now() + to * dayMs) };
 }
 
-/** Notes the trial's own jobs, and resolves with their ids by their texts. */
+interface SeenJob {
+  readonly id: string | null;
+  readonly seen: object;
+}
+
+/** Resolves with the trial's own jobs, by their texts. */
+async function readJobs(
+  trial: JmsTrial,
+  browsed: Promise<readonly JavaMessage[]>,
+): Promise<ReadonlyMap<string, SeenJob>> {
+  const jobs = new Map<string, SeenJob>();
+  for (const job of await browsed) {
+    const { body, headers, properties } = await trial.describe(job);
+    const { OriginalDestination: destination, JMSType: type, JMSDeliveryMode: mode, JMSPriority: priority } = headers;
+    const seen = { destination, type, mode, priority, ...properties };
+    if (destination!.includes(trial.name))
+      jobs.set(String(body), { id: await job.getStringProperty('scheduledJobId'), seen });
+  }
+  return jobs;
+}
+
 async function noteJobs(
   trial: JmsTrial,
   step: string,
   browsed: Promise<readonly JavaMessage[]>,
-): Promise<ReadonlyMap<string, string | null>> {
-  const ids = new Map<string, string | null>();
-  const seen: Record<string, unknown> = {};
-  for (const job of await browsed) {
-    const { body, headers, properties } = await trial.describe(job);
-    const { OriginalDestination: destination, JMSType: type, JMSDeliveryMode: mode, JMSPriority: priority } = headers;
-    if (!destination!.includes(trial.name)) continue;
-    seen[String(body)] = { destination, type, mode, priority, ...properties };
-    ids.set(String(body), await job.getStringProperty('scheduledJobId'));
-  }
-  trial.note(step, seen);
-  return ids;
+): ReturnType<typeof readJobs> {
+  const jobs = await readJobs(trial, browsed);
+  trial.note(step, Object.fromEntries(Array.from(jobs, ([text, { seen }]) => [text, seen])));
+  return jobs;
 }
 
 export const toolSequences: Readonly<Record<string, JmsSequence>> = {
@@ -132,15 +144,15 @@ export const toolSequences: Readonly<Record<string, JmsSequence>> = {
       await session.send(queue, `queue ${days}`, { properties: { ...delay(days), customer: days }, priority: days });
       await session.send(topic, `topic ${days}`, { properties: delay(days) });
     }
-    const ids = await noteJobs(trial, 'all jobs', browseJobs(session));
+    const jobs = await noteJobs(trial, 'all jobs', browseJobs(session));
     await noteJobs(trial, 'the jobs of a period', browseJobs(session, periodOfDays(2, 4)));
     await commandScheduler(session, 'REMOVEALL', periodOfDays(2, 4));
     await noteJobs(trial, 'after REMOVEALL for that period', browseJobs(session));
     await commandScheduler(session, 'REMOVE', { scheduledJobId: 'ID:unknown:1' });
-    await commandScheduler(session, 'REMOVE', { scheduledJobId: ids.get('queue 5')! });
+    await commandScheduler(session, 'REMOVE', { scheduledJobId: jobs.get('queue 5')!.id });
     // The command does not wait for a commit.
-    await commandScheduler(await trial.session('transacted'), 'REMOVE', { scheduledJobId: ids.get('topic 1')! });
-    await until('the third removal', async () => (await browseJobs(session, periodOfDays(0.5, 1.5))).length === 1);
+    await commandScheduler(await trial.session('transacted'), 'REMOVE', { scheduledJobId: jobs.get('topic 1')!.id });
+    await until('the third removal', async () => (await readJobs(trial, browseJobs(session))).size === 2);
     await noteJobs(trial, 'after REMOVE', browseJobs(session));
     await commandScheduler(session, 'REMOVEALL');
     await noteJobs(trial, 'after REMOVEALL', browseJobs(session));

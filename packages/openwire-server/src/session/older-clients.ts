@@ -18,10 +18,8 @@ export function modernize(
   consumers: JmsConsumers,
   context: JmsContext,
 ): readonly AnyStructure[] {
-  if (command.kind === 'RemoveInfo' && command.lastDeliveredSequence === 0)
-    return [
-      closesConnectionConsumer(command, consumers) ? { ...command, lastDeliveredSequence: unknownSequence } : command,
-    ];
+  if (command.kind === 'RemoveInfo' && isUnknown(command))
+    return [{ ...command, lastDeliveredSequence: unknownSequence }];
   if (command.kind !== 'MessageAck' || command.ackType !== ackTypes.standard) return [command];
   const expired = findSkipped(command, consumers, context).map(({ sequence }) => ({
     ...command,
@@ -32,12 +30,12 @@ export function modernize(
 }
 
 /**
- * These clients write 0 both for "nothing" and for "unknown". A session knows what its consumers have received. The
- * `ConnectionConsumer` of an application server does not, and has no session of its own.
+ * These clients write 0 both for "nothing" and for "unknown". A session and its consumers know what they have received.
+ * A connection always writes 0, and so does the `ConnectionConsumer` of an application server, which has no session.
  */
-function closesConnectionConsumer({ objectId }: Structure<'RemoveInfo'>, consumers: JmsConsumers): boolean {
-  if (objectId?.kind === 'ConsumerId') return objectId.sessionId === noSession;
-  return objectId?.kind === 'ConnectionId' && consumers.hasSession(noSession);
+function isUnknown({ objectId, lastDeliveredSequence }: Structure<'RemoveInfo'>): boolean {
+  if (lastDeliveredSequence !== 0) return false;
+  return objectId?.kind === 'ConnectionId' || (objectId?.kind === 'ConsumerId' && objectId.sessionId === noSession);
 }
 
 /**
