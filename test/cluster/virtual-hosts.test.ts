@@ -87,6 +87,41 @@ t.test('one node with client threads', async (t) => {
     t.match(await get(node, 'bob', '/api/v1/jobs?host=lab'), [{ id: job!.id, destination: '/queue/job' }]);
   });
 
+  await t.test("ActiveMQ's tools list and delete only within their host", async (t) => {
+    const [ann, bob] = [await open('ann', 'shop'), await open('bob', 'lab')];
+    const management = '/topic/ActiveMQ.Scheduler.Management';
+    const headersOf = (client: ReceiptClient, name: string): readonly string[] =>
+      client.raw.frames.flatMap(({ headers }) => headers[name] ?? []);
+    await bob.send('/queue/reminder', 'x', { AMQ_SCHEDULED_DELAY: '86400000' });
+    await ann.subscribe('/session/queues');
+    await bob.subscribe('/session/queues');
+    t.notMatch(headersOf(ann, 'lockstep-added').join(), /reminder|aliased|@/);
+    t.ok(headersOf(bob, 'lockstep-added').includes('/queue/reminder'));
+    const read = '/api/jolokia/read/org.apache.activemq:type=Broker,brokerName=localhost,destinationType=Queue';
+    t.match(await get(node, 'ann', `${read},destinationName=once/QueueSize?host=shop`), { value: 1 });
+    t.match(await get(node, 'bob', `${read},destinationName=once/QueueSize?host=lab`), { value: 5 });
+    t.match(await ask(node, 'ann', 'GET', `${read},destinationName=*?host=lab`), { status: 403 });
+
+    for (const client of [ann, bob]) {
+      await client.subscribe('/queue/copies');
+      await client.send(management, '', { AMQ_SCHEDULER_ACTION: 'BROWSE', 'reply-to': '/queue/copies' });
+      await client.send('/queue/copies', 'last');
+      await client.message('last');
+    }
+    t.same(headersOf(ann, 'original-destination'), []);
+    t.same(headersOf(bob, 'original-destination'), ['/queue/job', '/queue/later', '/queue/reminder']);
+    const removal = { AMQ_SCHEDULER_ACTION: 'REMOVE', scheduledJobId: headersOf(bob, 'scheduledJobId')[2]! };
+    await ann.send(management, '', removal);
+    await ann.send('/queue/reminder', 'x');
+    t.equal(await ann.send('/session/delete', '/queue/reminder'), 'RECEIPT');
+    t.match(await ann.send('/session/delete', '/queue@lab/reminder'), /^SEND/);
+    t.match(await depths(node, 'lab'), { '/queue/reminder': 1 });
+    t.notOk('/queue/reminder' in (await depths(node, 'shop')));
+    await bob.send(management, '', removal);
+    t.notOk('/queue/reminder' in (await depths(node, 'lab')));
+    await bob.leave();
+  });
+
   await t.test('a host at its limits does not stop the others', async (t) => {
     await lockstep(node, 'hosts', 'add', 'tiny', 'groups=shop', 'maxConnections=2', 'maxBytes=1000');
     await lockstep(node, 'permissions', 'set', '>', 'read=shop', 'write=shop', '--host', 'tiny');

@@ -39,7 +39,9 @@ export async function followDestinations({
     else names.delete(name);
   };
   // The JVM may end while an event is read.
-  await source.setDestinationListener((event) => (handled = handled.then(async () => handle(event)).catch(() => {})));
+  await source.setDestinationListener((event) => {
+    handled = handled.then(async () => handle(event)).catch(() => {});
+  });
   await source.start();
   return { names, source };
 }

@@ -2,6 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import { figuresOfQueue, spaceUsage, storeUsage } from '@lockstep/core';
 import { bareName, inHost } from '@lockstep/kernel';
 import type { DestinationPolicies } from '@lockstep/node';
+import { readProcessUsage } from '@lockstep/platform';
 
 import { hostOfRequest } from '../hosts/scopes.ts';
 import { createConnectionFilter } from '../visible-clients.ts';
@@ -74,14 +75,14 @@ export class Beans {
     const { node, access } = this.#request;
     const { broker: id, version, disk } = node.status();
     const view = this.#view;
-    const uptimeMs = Math.round(1000 * process.uptime());
+    const uptimeMs = async (): Promise<number> => (await readProcessUsage()).uptimeMs;
     const subscribers = (isListed: (one: TopicSubscriber) => boolean) => () =>
       referencesTo(this.#subscribers(broker, isListed));
     const attributes: Attributes = {
       BrokerName: broker,
       BrokerId: `ID:${id}`,
       BrokerVersion: version,
-      Uptime: formatUptime(uptimeMs),
+      Uptime: async () => formatUptime(await uptimeMs()),
       UptimeMillis: uptimeMs,
       // Every node serves clients.
       Slave: false,

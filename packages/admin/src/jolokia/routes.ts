@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { DestinationPolicies } from '@lockstep/node';
+import { NodeClock } from '@lockstep/platform';
 
 import { parameter, pathParameter } from '../rabbitmq/requests.ts';
 import type { TypedServer } from '../typed-server.ts';
@@ -8,6 +9,7 @@ import { lazyArray, objectOf, streamJson } from './lazy-json.ts';
 import { carryOut } from './operations.ts';
 import { echoOf, JolokiaError, pathToJson, readJolokiaRequest } from './requests.ts';
 
+const clock = new NodeClock();
 const urls = ['/api/jolokia', '/api/jolokia/*'];
 
 /** Adds the read-only part of Jolokia, with which autoscalers and monitoring tools read the beans of ActiveMQ. */
@@ -47,7 +49,7 @@ async function answerRequest(json: unknown, { query, node }: FastifyRequest, bea
   if (request instanceof JolokiaError) return describeError(request);
   const value = await carryOut(request, beans, node.status().version);
   if (value instanceof JolokiaError) return { request: echoOf(request), ...describeError(value) };
-  const timestamp = Math.floor(Date.now() / 1000);
+  const timestamp = Math.floor(clock.wallMs() / 1000);
   return objectOf(Object.entries({ request: echoOf(request), value, timestamp, status: 200 }));
 }
 

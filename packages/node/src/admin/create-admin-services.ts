@@ -105,10 +105,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     settings,
     topicDrops: serveTopicDrops(parts),
     close() {
-      pager.close();
-      management.close();
-      backups.close();
-      imports.close();
+      for (const part of [pager, management, backups, imports]) part.close();
     },
   };
 }

@@ -1,8 +1,7 @@
 // What the clients of OpenWire 10 do differently: Java's from 5.9 to 5.11, and that for .NET. The fields are the same.
 import { ackTypes } from '../codec/layouts.ts';
 import type { AnyStructure, Structure } from '../codec/layouts.ts';
-import type { HeldDelivery } from './held-deliveries.ts';
-import type { JmsConsumers } from './jms-consumers.ts';
+import type { HeldDeliveries, HeldDelivery } from './held-deliveries.ts';
 import type { JmsContext } from './jms-context.ts';
 
 export const oldestWireVersion = 10;
@@ -12,12 +11,12 @@ export const unknownSequence = -2;
 
 const noSession = -1;
 
+interface Consumers {
+  find(id: Structure<'ConsumerId'> | null): { readonly held: HeldDeliveries } | undefined;
+}
+
 /** Returns the commands that a client of a later version would have sent in place of this one. */
-export function modernize(
-  command: AnyStructure,
-  consumers: JmsConsumers,
-  context: JmsContext,
-): readonly AnyStructure[] {
+export function modernize(command: AnyStructure, consumers: Consumers, context: JmsContext): readonly AnyStructure[] {
   if (command.kind === 'RemoveInfo' && isUnknown(command))
     return [{ ...command, lastDeliveredSequence: unknownSequence }];
   if (command.kind !== 'MessageAck' || command.ackType !== ackTypes.standard) return [command];
@@ -44,7 +43,7 @@ function isUnknown({ objectId, lastDeliveredSequence }: Structure<'RemoveInfo'>)
  */
 function findSkipped(
   { consumerId, firstMessageId, lastMessageId, messageCount }: Structure<'MessageAck'>,
-  consumers: JmsConsumers,
+  consumers: Consumers,
   { ids, clock }: JmsContext,
 ): readonly HeldDelivery[] {
   const held = consumers.find(consumerId)?.held;

@@ -3,6 +3,7 @@ import { Deliveries } from './deliveries/deliveries.ts';
 import { ExchangeDestinations } from './names/exchange-destinations.ts';
 import { ChosenNames } from './names/chosen-names.ts';
 import { ServiceRequests } from './monitoring/service-requests.ts';
+import type { SessionRequestFailure } from './monitoring/service-requests.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './names/temporary-destinations.ts';
@@ -19,7 +20,7 @@ import type {
   StatisticsSource,
 } from '@lockstep/core';
 import type { ExchangeNames, InputBudget, Random, SessionId } from '@lockstep/kernel';
-import type { ErrorCode, Frame, FrameWriter } from '../codec/index.ts';
+import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import { restrictedHint } from '../restricted/open-headers.ts';
 import type { RestrictedSession, RestrictedUsers } from '../restricted/restricted-users.ts';
@@ -57,12 +58,6 @@ export interface MasterQuestions {
   hasQueue(queue: string): Promise<boolean | null>;
   /** The master's applied position. No message has a greater id. */
   appliedPosition(): Promise<number | null>;
-}
-
-/** Why a request has failed that the session carries out itself, such as the renewal of a token. */
-export interface SessionRequestFailure {
-  readonly code: ErrorCode;
-  readonly reason: string;
 }
 
 /** Tells a session's connection of the changes that need a socket or a timer. */

@@ -1,8 +1,25 @@
 import { Fifo, planUnqualified } from '@lockstep/core';
 import type { NewMessage, Plan } from '@lockstep/core';
+import type { SessionId } from '@lockstep/kernel';
 
-import type { Frame } from '../../codec/index.ts';
-import type { SessionContext, SessionRequestFailure } from '../session-context.ts';
+import type { ErrorCode, Frame } from '../../codec/index.ts';
+import type { HostBroker } from '../names/host-broker.ts';
+import type { PendingBrokerRequests } from '../pending-broker-request.ts';
+
+/** Why a request has failed that the session carries out itself, such as the renewal of a token. */
+export interface SessionRequestFailure {
+  readonly code: ErrorCode;
+  readonly reason: string;
+}
+
+/** The parts of a `SessionContext` that the requests use. */
+interface RequestContext {
+  readonly id: SessionId;
+  readonly broker: Pick<HostBroker, 'submit'>;
+  readonly unanswered: PendingBrokerRequests;
+  readonly events: { onCompleted?(request: number, failure: SessionRequestFailure | null): void };
+  expedite(): void;
+}
 
 /** Carries out a request. It never rejects. */
 type Task = () => Promise<SessionRequestFailure | null>;
@@ -17,13 +34,13 @@ export function planReplies(replyTo: string): Plan {
  * Each waits for the session's earlier requests, so that it sees their effects.
  */
 export class ServiceRequests {
-  readonly #context: SessionContext;
+  readonly #context: RequestContext;
   readonly #waiting = new Fifo<{ readonly token: number; readonly task: Task }>();
   /** The last reply that the running task has sent, and the function that lets the task go on. */
   #sending: { readonly token: number; readonly resume: () => void } | null = null;
   #isStopped = false;
 
-  constructor(context: SessionContext) {
+  constructor(context: RequestContext) {
     this.#context = context;
   }
 
