@@ -268,7 +268,6 @@ export type {
   SessionEndpoint,
   SubscribeRequest,
 } from './port/broker-port.ts';
-export type { DestinationFigures, NamedFigures, StatisticsSource } from './port/statistics-source.ts';
 export { branchActions, branchesPerOwnerMax, isDecidedByOperator, isPreparing, isUndecided } from './model/branches.ts';
 export type {
   BranchAction,
@@ -281,3 +280,24 @@ export type {
 } from './model/branches.ts';
 export { withoutRoute } from './model/destinations/topic-route.ts';
 export type { HoldingBranch } from './model/status.ts';
+export {
+  addFigures,
+  averageMessageBytes,
+  countDispatched,
+  figuresOfQueue,
+  noFigures,
+  spaceUsage,
+  storeUsage,
+} from './model/destination-figures.ts';
+export type { DestinationFigures, SpaceUsage } from './model/destination-figures.ts';
+export type {
+  ManagementFailure,
+  ManagementSource,
+  NameChanges,
+  ScheduledMessage,
+  ScheduleSearch,
+} from './port/management-source.ts';
+export { readRouteTopic } from './model/destinations/topic-route.ts';
+export { isWithin } from './model/due-period.ts';
+export type { DelaySelection, DuePeriod, ScheduleSelection } from './model/due-period.ts';
+export type { NamedFigures, StatisticsSource } from './port/statistics-source.ts';

@@ -91,6 +91,7 @@ export class FuzzBroker implements BrokerPort {
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
   readonly branches = null;
+  hasFeature = (): boolean => true;
   readonly findTemporary = (): undefined => undefined;
 
   constructor(random: SimRandom) {

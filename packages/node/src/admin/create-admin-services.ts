@@ -10,6 +10,7 @@ import { ComparisonService } from './comparison-service.ts';
 import { EffectService } from './effect-service.ts';
 import { HostRemovals } from './host-removals.ts';
 import { ImportService } from './import-service.ts';
+import { ManagementService } from './management-service.ts';
 import { ScheduleService } from './schedule-service.ts';
 import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
@@ -33,6 +34,7 @@ export interface AdminServices {
   readonly comparisons: ComparisonService;
   readonly settings: SettingsService;
   readonly statistics: StatisticsService;
+  readonly management: ManagementService;
   readonly topicDrops: OperatorServices['topicDrops'];
   /** Called after the log has been closed, so no new requests arrive. */
   close(): void;
@@ -87,6 +89,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     forecastLosses: (document) => effects.forecastLosses(document),
   });
   const { imports, comparisons } = createImportServices(parts, linking, hasHost, settings);
+  const management = new ManagementService({ ...ofHosts, queues: queueAdmin, clients });
   return {
     work,
     clients,
@@ -96,6 +99,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
     branches: new BranchService(common),
+    management,
     clocks: new ClockService(common),
     effects,
     hostRemovals,
@@ -103,9 +107,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     settings,
     topicDrops: serveTopicDrops(parts),
     close() {
-      pager.close();
-      backups.close();
-      imports.close();
+      for (const part of [pager, management, backups, imports]) part.close();
     },
   };
 }

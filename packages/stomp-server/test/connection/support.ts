@@ -49,6 +49,7 @@ export class ScriptedBroker implements BrokerPort {
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
   readonly branches = null;
+  hasFeature = (): boolean => true;
   readonly findTemporary = (): undefined => undefined;
 
   policyOf(): typeof defaultPolicy {

@@ -141,6 +141,7 @@ export class SessionBench {
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;
   readonly branches = null;
+  hasFeature = (): boolean => true;
   findTemporary = (): undefined => undefined;
   readonly sendStatusOf = (): null => null;
 

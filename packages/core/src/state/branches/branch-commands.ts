@@ -1,7 +1,7 @@
 import type { ByteReader, LogPosition } from '@lockstep/kernel';
 
 import { branchKeyOf, isDecidedByOperator, isPreparing, isUndecided } from '../../model/branches.ts';
-import type { BranchAction, BranchOrder, HeldMessages } from '../../model/branches.ts';
+import type { BranchAction, BranchOrder, BranchMessages } from '../../model/branches.ts';
 import { readBranchAction, readBranchOrder } from '../../model/commands/branches.ts';
 import type { LoggedBranchOrder } from '../../model/commands/branches.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
@@ -122,7 +122,7 @@ export class BranchCommands {
     return order.action === 'prepare' && status !== 'abandoned' && this.#branches.find(order) === undefined;
   }
 
-  #readHeld(input: ByteReader): readonly HeldMessages[] {
+  #readHeld(input: ByteReader): readonly BranchMessages[] {
     const held: { readonly queue: string; readonly positions: number[] }[] = [];
     readSettlements(input, this.#names, {
       group: (queue) => void held.push({ queue, positions: [] }),

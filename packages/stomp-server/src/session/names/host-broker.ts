@@ -4,6 +4,7 @@ import type {
   DestinationSendStatus,
   DurableChange,
   DurableRequest,
+  Feature,
   Request,
 } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
@@ -20,6 +21,7 @@ export type SessionBroker = Pick<
   | 'scheduleDigestOf'
   | 'findTemporary'
   | 'branches'
+  | 'hasFeature'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -86,6 +88,10 @@ export class HostBroker implements SessionBroker {
     return found && { queue: plainName(found.queue), owner: found.owner };
   }
 
+  hasFeature(feature: Feature): boolean {
+    return this.#broker.hasFeature(feature);
+  }
+
   policyOf(destination: string): DestinationPolicy {
     const policy = this.#broker.policyOf(this.toCanonical(destination));
     if (this.host === defaultHost) return policy;
@@ -118,8 +124,14 @@ export class HostBroker implements SessionBroker {
         };
       case 'expireQueue':
         return { ...request, queue: this.toCanonical(request.queue) };
-      case 'cancelDelayed':
-        return { ...request, mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)) };
+      case 'cancelDelayed': {
+        const message = request.only?.message;
+        return {
+          ...request,
+          ...(message && { only: { message: { ...message, queue: this.toCanonical(message.queue) } } }),
+          mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)),
+        };
+      }
       case 'claim':
       case 'endDurable':
       case 'registerOwner':
