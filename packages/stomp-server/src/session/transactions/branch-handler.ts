@@ -1,8 +1,8 @@
-import { isUndecided } from '@lockstep/core';
+import { featureLevels, isUndecided } from '@lockstep/core';
 import type { BranchAction, BranchOrder, BranchOwner, BranchStatus } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
-import { FrameError } from '../frame-error.ts';
+import { belowFeatureLevel, FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /**
@@ -65,11 +65,7 @@ export class BranchHandler implements OwnedBranches {
     if (this.#context.restricted !== null)
       return new FrameError({ code: 'forbidden', message: 'Two-phase commit is closed to restricted users' });
     if (this.#context.broker.branches !== null) return null;
-    return new FrameError({
-      code: 'unsupported',
-      message: 'Two-phase commit needs feature level 11',
-      hint: 'Upgrade and start all members, and end a hold of the level.',
-    });
+    return belowFeatureLevel('COMMIT', `two-phase commit needs feature level ${featureLevels.preparedBranches}`);
   }
 
   /** Returns the completion of a request that prepares. `endSettlements`: see `Transaction.awaitOutcome`. */
