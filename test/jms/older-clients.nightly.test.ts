@@ -17,6 +17,12 @@ function isSaferMark({ field, actual }: Mismatch): boolean {
   return ['headers.RedeliveryCounter', 'properties.JMSXDeliveryCount', 'properties.redeliveryDelay'].includes(field);
 }
 
+/**
+ * With the client 5.9, ActiveMQ gives no result to compare: it makes no dead letter of a message that expires in the
+ * client's buffer, and which individually unacknowledged messages it redelivers differs from run to run.
+ */
+const unusableWith59: ReadonlySet<string> = new Set(["expiry in a consumer's buffer", 'individual acknowledgement']);
+
 t.setTimeout(0);
 const oracle = await startOracle();
 t.teardown(oracle.stop);
@@ -27,8 +33,7 @@ for (const version of olderClientVersions) {
   t.test(`client ${version}`, async (t) => {
     const java = startJava(t, version);
     for (const [name, sequence] of Object.entries(jmsSequences)) {
-      // This client does not report the expiry, so ActiveMQ never makes the dead letter for which the sequence waits.
-      if (version === '5.9' && name === "expiry in a consumer's buffer") continue;
+      if (version === '5.9' && unusableWith59.has(name)) continue;
       await t.test(name, async (t) => {
         const uris = [oracle.uri, openWireUriOf(cluster.nodes[0]!)];
         const [expected, actual] = await Promise.all(

@@ -49,9 +49,9 @@ export class WireMessageIds {
     };
   }
 
-  /** The id of a message that the translation has made itself. */
-  nextOwnId(): Draft<'MessageId'> {
-    return { kind: 'MessageId', producerId: this.#producerId, producerSequence: this.#producerSequence++ };
+  /** The id of an advisory, which the translation makes itself. */
+  nextAdvisoryId(): Draft<'MessageId'> {
+    return this.toWire(`advisory-${this.#producerSequence}`, undefined, 0);
   }
 
   /** Returns the number of the delivery; null: the id stems from an earlier connection of the client. */

@@ -30,7 +30,7 @@ export function sendDestinationAdvisory(
     variant: 'plain',
     type: 'Advisory',
     destination: topic,
-    messageId: ids.nextOwnId(),
+    messageId: ids.nextAdvisoryId(),
     dataStructure: { kind: 'DestinationInfo', destination, operation },
   };
   client.send({ kind: 'MessageDispatch', consumerId, destination: topic, message });
