@@ -273,7 +273,7 @@ export {
   averageMessageBytes,
   countDispatched,
   figuresOfQueue,
-  noFigures,
+  emptyFigures,
   spaceUsage,
   storeUsage,
 } from './model/destination-figures.ts';

@@ -3,21 +3,21 @@ import { averageMessageBytes, countDispatched, spaceUsage } from '@lockstep/core
 import type { DestinationFigures, SpaceUsage } from '@lockstep/core';
 import type { Alarm } from '@lockstep/node';
 
-import type { TopicSubscriber } from './broker-view.ts';
+import type { TopicSubscriber } from './visible-broker.ts';
 
 /** An attribute that takes work is a function, which may return a promise. */
-export type Attributes = Readonly<Record<string, string | number | boolean | null | (() => unknown)>>;
+export type BeanAttributes = Readonly<Record<string, string | number | boolean | null | (() => unknown)>>;
 
 /** ActiveMQ keeps a delayed message outside its queue, and an autoscaler must start no worker for it. */
-export function countDue({ messages, delayed }: DestinationFigures): number {
+export function queueSizeOf({ messages, delayed }: DestinationFigures): number {
   return messages - delayed;
 }
 
 /** `bytesMax`: the limit of the queue's policy. */
-export function queueAttributes(figures: DestinationFigures, bytesMax: number): Attributes {
+export function queueAttributes(figures: DestinationFigures, bytesMax: number): BeanAttributes {
   const memory = spaceUsage(figures.bytes, bytesMax);
   return {
-    QueueSize: countDue(figures),
+    QueueSize: queueSizeOf(figures),
     EnqueueCount: figures.entered,
     DispatchCount: countDispatched(figures),
     DequeueCount: figures.left,
@@ -32,11 +32,11 @@ export function queueAttributes(figures: DestinationFigures, bytesMax: number): 
 }
 
 /** The attributes `MemoryLimit` and `MemoryPercentUsage`, or those of the store. */
-export function usageAttributes(kind: 'Memory' | 'Store' | 'Temp', { bytesMax, percent }: SpaceUsage): Attributes {
+export function usageAttributes(kind: 'Memory' | 'Store' | 'Temp', { bytesMax, percent }: SpaceUsage): BeanAttributes {
   return { [`${kind}Limit`]: bytesMax, [`${kind}PercentUsage`]: percent };
 }
 
-export function subscriberAttributes(subscriber: TopicSubscriber): Attributes {
+export function subscriberAttributes(subscriber: TopicSubscriber): BeanAttributes {
   return {
     ClientId: subscriber.clientId,
     DestinationName: subscriber.topic,

@@ -8,24 +8,24 @@ import { hostOfRequest } from '../hosts/scopes.ts';
 import { createConnectionFilter } from '../visible-clients.ts';
 import { seesAll, visibleAlarms } from '../visible.ts';
 import {
-  countDue,
+  queueSizeOf,
   describeHealth,
   formatUptime,
   queueAttributes,
   subscriberAttributes,
   usageAttributes,
 } from './attributes.ts';
-import type { Attributes } from './attributes.ts';
-import { BrokerView } from './broker-view.ts';
-import type { TopicSubscriber } from './broker-view.ts';
+import type { BeanAttributes } from './attributes.ts';
+import { VisibleBroker } from './visible-broker.ts';
+import type { TopicSubscriber } from './visible-broker.ts';
 import { lazyArray } from './lazy-json.ts';
 import type { LazyJson } from './lazy-json.ts';
 import { formatObjectName, hasGlob, matchesGlob, selects, toKeyValue } from './object-names.ts';
 import type { ObjectName } from './object-names.ts';
 
-export interface Bean {
+export interface JmxBean {
   readonly name: ObjectName;
-  readonly attributes: Attributes;
+  readonly attributes: BeanAttributes;
 }
 
 const domain = 'org.apache.activemq';
@@ -47,16 +47,16 @@ function subscriberKeys<Value>(topic: Value, clientId: Value, consumerId: Value)
 export class Beans {
   readonly #request: FastifyRequest;
   readonly #policies: DestinationPolicies;
-  readonly #view: BrokerView;
+  readonly #view: VisibleBroker;
 
   constructor(request: FastifyRequest, policies: DestinationPolicies) {
     this.#request = request;
     this.#policies = policies;
-    this.#view = new BrokerView(request);
+    this.#view = new VisibleBroker(request);
   }
 
   /** Yields the beans that a name or a pattern selects. It reads only the lists that can have such beans. */
-  async *find(wanted: ObjectName): AsyncGenerator<Bean, void> {
+  async *find(wanted: ObjectName): AsyncGenerator<JmxBean, void> {
     await this.#view.pace();
     const broker = chooseBrokerName(wanted.keys.get('brokerName') ?? '*', this.#request.node.status().broker);
     if (broker === null) return;
@@ -71,14 +71,14 @@ export class Beans {
     for (const list of lists) for await (const bean of list) if (selects(wanted, domain, bean.name.keys)) yield bean;
   }
 
-  #broker(broker: string): Bean {
+  #broker(broker: string): JmxBean {
     const { node, access } = this.#request;
     const { broker: id, version, disk } = node.status();
     const view = this.#view;
     const uptimeMs = async (): Promise<number> => (await readProcessUsage()).uptimeMs;
     const subscribers = (isListed: (one: TopicSubscriber) => boolean) => () =>
       referencesTo(this.#subscribers(broker, isListed));
-    const attributes: Attributes = {
+    const attributes: BeanAttributes = {
       BrokerName: broker,
       BrokerId: `ID:${id}`,
       BrokerVersion: version,
@@ -87,7 +87,7 @@ export class Beans {
       // Every node serves clients.
       Slave: false,
       Persistent: true,
-      TotalMessageCount: async () => countDue(await view.totals()),
+      TotalMessageCount: async () => queueSizeOf(await view.totals()),
       TotalEnqueueCount: async () => (await view.totals()).entered,
       TotalDequeueCount: async () => (await view.totals()).left,
       TotalConsumerCount: () => this.#countConsumers(),
@@ -118,14 +118,14 @@ export class Beans {
     return (await node.services.clients.all('connections')).items.filter(createConnectionFilter(access)).length;
   }
 
-  #health(broker: string): Bean {
+  #health(broker: string): JmxBean {
     const { node, access } = this.#request;
     const status = async (): Promise<string> =>
       describeHealth(visibleAlarms(access, (await node.services.alarms.list()).items));
     return beanOf(broker, { service: 'Health' }, { CurrentStatus: status });
   }
 
-  async *#queues(broker: string, glob: string = '*'): AsyncGenerator<Bean, void> {
+  async *#queues(broker: string, glob: string = '*'): AsyncGenerator<JmxBean, void> {
     for await (const queue of this.#view.queues(glob)) {
       const name = bareName(queue.name);
       const { maxBytes } = this.#policies.policyOf(inHost(hostOfRequest(this.#request), queue.name));
@@ -134,7 +134,7 @@ export class Beans {
     }
   }
 
-  async *#topics(broker: string): AsyncGenerator<Bean, void> {
+  async *#topics(broker: string): AsyncGenerator<JmxBean, void> {
     for await (const [name, { count, watched }] of this.#view.topics()) {
       const subscriptions = (): LazyJson => referencesTo(this.#subscriberBeans(broker, watched));
       // As in ActiveMQ, the messages wait in the subscriptions, and not in the topic.
@@ -146,12 +146,12 @@ export class Beans {
   async *#subscribers(
     broker: string,
     isListed: (one: TopicSubscriber) => boolean = () => true,
-  ): AsyncGenerator<Bean, void> {
+  ): AsyncGenerator<JmxBean, void> {
     for (const { watched } of (await this.#view.subscribedTopics()).values())
       yield* this.#subscriberBeans(broker, watched.filter(isListed));
   }
 
-  async *#subscriberBeans(broker: string, subscribers: readonly TopicSubscriber[]): AsyncGenerator<Bean, void> {
+  async *#subscriberBeans(broker: string, subscribers: readonly TopicSubscriber[]): AsyncGenerator<JmxBean, void> {
     for (const one of subscribers) {
       await this.#view.pace();
       const keys = subscriberKeys(toKeyValue(one.topic), toKeyValue(one.clientId), toKeyValue(one.id));
@@ -164,11 +164,11 @@ function keysOf<Value>(broker: string, keys: Keys<Value>): ReadonlyMap<string, s
   return new Map<string, string | Value>([['type', 'Broker'], ['brokerName', broker], ...Object.entries(keys)]);
 }
 
-function beanOf(broker: string, keys: Keys, attributes: Attributes): Bean {
+function beanOf(broker: string, keys: Keys, attributes: BeanAttributes): JmxBean {
   return { name: { domain, keys: keysOf(broker, keys), allowsOtherKeys: false }, attributes };
 }
 
-function referencesTo(beans: AsyncIterable<Bean>): LazyJson {
+function referencesTo(beans: AsyncIterable<JmxBean>): LazyJson {
   return lazyArray(beans, ({ name }) => ({ objectName: formatObjectName(name) }));
 }
 

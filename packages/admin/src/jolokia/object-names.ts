@@ -38,7 +38,7 @@ export function hasGlob(text: string): boolean {
   return wildcard.test(text);
 }
 
-export function isPattern({ domain, keys, allowsOtherKeys }: ObjectName): boolean {
+export function isNamePattern({ domain, keys, allowsOtherKeys }: ObjectName): boolean {
   return allowsOtherKeys || hasGlob(domain) || [...keys.values()].some(hasGlob);
 }
 

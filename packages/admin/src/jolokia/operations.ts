@@ -1,8 +1,8 @@
 // What Jolokia's types of request do. Lockstep answers those that only read.
-import type { Bean, Beans } from './beans.ts';
+import type { JmxBean, Beans } from './beans.ts';
 import { lazyArray, LazyJson, objectOf } from './lazy-json.ts';
 import type { JsonEntry } from './lazy-json.ts';
-import { formatObjectName, isPattern } from './object-names.ts';
+import { formatObjectName, isNamePattern } from './object-names.ts';
 import type { ObjectName } from './object-names.ts';
 import { badRequest, JolokiaError } from './requests.ts';
 import type { JolokiaRequest } from './requests.ts';
@@ -37,7 +37,7 @@ export async function carryOut(request: JolokiaRequest, beans: Beans, version: s
   if (name === null) return badRequest(`${type} needs the name of a bean`);
   if (type === 'search') return lazyArray(beans.find(name), (bean) => formatObjectName(bean.name, isCanonical));
   if (path !== '') return badRequest('Lockstep reads whole attributes: leave the path out');
-  return isPattern(name) ? readPattern(request, name, beans) : readBean(request, name, beans);
+  return isNamePattern(name) ? readPattern(request, name, beans) : readBean(request, name, beans);
 }
 
 function refuseChange(remedy: string): JolokiaError {
@@ -91,7 +91,7 @@ async function readPattern(
   return new LazyJson('object', withFirst(first.value));
 }
 
-async function readAttributes({ attributes }: Bean, names: readonly string[]): Promise<readonly JsonEntry[]> {
+async function readAttributes({ attributes }: JmxBean, names: readonly string[]): Promise<readonly JsonEntry[]> {
   const entries: JsonEntry[] = [];
   for (const name of new Set(names)) {
     const attribute = Object.hasOwn(attributes, name) ? attributes[name] : `ERROR: No such attribute: ${name}`;

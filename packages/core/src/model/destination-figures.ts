@@ -20,7 +20,7 @@ export interface DestinationFigures {
   readonly expired: number;
 }
 
-export const noFigures: DestinationFigures = {
+export const emptyFigures: DestinationFigures = {
   messages: 0,
   bytes: 0,
   unsettled: 0,
@@ -33,13 +33,13 @@ export const noFigures: DestinationFigures = {
   expired: 0,
 };
 
-const figureNames = Object.keys(noFigures) as readonly (keyof DestinationFigures)[];
+const figureNames = Object.keys(emptyFigures) as readonly (keyof DestinationFigures)[];
 
 export function figuresOfQueue(
   queue: Pick<QueueStatus, 'depth' | 'bytes' | 'unsettled' | 'delayed' | 'consumers' | 'account'>,
 ): DestinationFigures {
   const { depth: messages, bytes, unsettled, delayed = 0, consumers, account } = queue;
-  const present = { ...noFigures, messages, bytes, unsettled, delayed, consumers };
+  const present = { ...emptyFigures, messages, bytes, unsettled, delayed, consumers };
   if (!account) return present;
   return {
     ...present,

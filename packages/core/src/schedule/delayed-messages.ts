@@ -4,7 +4,7 @@ import type { DelaySelection } from '../model/due-period.ts';
 import type { QueueMessages } from '../state/queues/queue-messages.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
-export interface DelayedMessages {
+export interface DelayedPositions {
   readonly destination: string;
   readonly positions: number[];
 }
@@ -23,7 +23,7 @@ export interface DelaySearch extends DelaySelection {
  * Finds the messages that were sent with a delay and are not due yet. Each step reads one chunk of a queue, and yields
  * null if it has found none.
  */
-export function* searchDelayed(search: DelaySearch): Generator<DelayedMessages | null, void> {
+export function* searchDelayed(search: DelaySearch): Generator<DelayedPositions | null, void> {
   const { state, nowMs, through, accepts, period = null, message } = search;
   const lastPosition = Math.min(through, message?.position ?? Infinity);
   for (const destination of message === undefined ? state().queues.keys() : [message.queue]) {

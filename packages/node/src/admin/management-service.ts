@@ -21,7 +21,7 @@ import type { Clock, Logger, LogPosition } from '@lockstep/kernel';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import type { ClientService } from './client-service.ts';
-import { DestinationNames } from './destination-names.ts';
+import { FollowedNames } from './followed-names.ts';
 import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
 import type { QueueAdminRefusal } from './types.ts';
@@ -67,7 +67,7 @@ const failureCodes: Readonly<Record<QueueAdminRefusal['why'], ManagementFailure[
 /** Lets clients list and delete what operators can, with the same services. */
 export class ManagementService implements ManagementSource {
   readonly #ports: ManagementServicePorts;
-  readonly #names: Readonly<Record<'queue' | 'topic', DestinationNames>>;
+  readonly #names: Readonly<Record<'queue' | 'topic', FollowedNames>>;
 
   constructor(ports: ManagementServicePorts) {
     this.#ports = ports;
@@ -80,7 +80,7 @@ export class ManagementService implements ManagementSource {
       const { items } = await clients.all('topics');
       for (let from = 0; from < items.length; from += namesPerPage) yield items.slice(from, from + namesPerPage);
     }
-    this.#names = { queue: new DestinationNames(clock, listQueues), topic: new DestinationNames(clock, listTopics) };
+    this.#names = { queue: new FollowedNames(clock, listQueues), topic: new FollowedNames(clock, listTopics) };
   }
 
   followNames(kind: 'queue' | 'topic'): AsyncIterable<NameChanges> {

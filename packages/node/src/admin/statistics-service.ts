@@ -1,4 +1,4 @@
-import { addFigures, DestinationPattern, figuresOfQueue, hasWildcard, noFigures, storeUsage } from '@lockstep/core';
+import { addFigures, DestinationPattern, figuresOfQueue, hasWildcard, emptyFigures, storeUsage } from '@lockstep/core';
 import type { DestinationFigures, NamedFigures, QueueStatus, SpaceUsage, StatisticsSource } from '@lockstep/core';
 import { allQueues, defaultHost, inHost, isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
@@ -37,7 +37,7 @@ export class StatisticsService implements StatisticsSource {
       return runInTurns(clock, findTopics(destination, (await clients.all('topics')).items, isVisible));
     if (hasWildcard(destination)) return this.#findQueues(destination, isVisible);
     const view = await queues.queue(destination);
-    return [{ name: destination, ...(view === null ? noFigures : figuresOfQueue(view)) }];
+    return [{ name: destination, ...(view === null ? emptyFigures : figuresOfQueue(view)) }];
   }
 
   async total(isVisible: IsVisible, host: string = defaultHost): Promise<DestinationFigures> {
@@ -79,14 +79,14 @@ function* findTopics(text: string, topics: readonly TopicView[], isVisible: IsVi
     if (pattern === null && (name === text || DestinationPattern.parse(name)?.covers(text) === true))
       consumers += topic.consumers;
     if (topic.consumers > 0 && pattern?.covers(name) === true && isVisible(name))
-      found.push({ name, ...noFigures, consumers: topic.consumers });
+      found.push({ name, ...emptyFigures, consumers: topic.consumers });
     yield checkCost;
   }
-  return pattern === null ? [{ name: text, ...noFigures, consumers }] : found;
+  return pattern === null ? [{ name: text, ...emptyFigures, consumers }] : found;
 }
 
 function* addUp(queues: readonly DestinationFigures[]): Steps<DestinationFigures> {
-  let total = noFigures;
+  let total = emptyFigures;
   for (const queue of queues) {
     total = addFigures(total, queue);
     yield 1;

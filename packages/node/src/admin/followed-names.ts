@@ -13,7 +13,7 @@ const pauseFactor = 20;
  * Follows the names of all queues, or of all topics, by reading their list again and again. All followers share the
  * readings, and without a follower there are none.
  */
-export class DestinationNames {
+export class FollowedNames {
   readonly #clock: Clock;
   readonly #list: () => AsyncIterable<readonly { readonly name: string }[]>;
   /** The reading that begins at the end of the pause, and that followers wait for. */

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { addFigures, figuresOfQueue, hasWildcard, noFigures, splitComposite } from '@lockstep/core';
+import { addFigures, figuresOfQueue, hasWildcard, emptyFigures, splitComposite } from '@lockstep/core';
 import type { DestinationFigures, QueueStatus } from '@lockstep/core';
 import { bareName, isDurableQueue, isNamedQueue, isNamedTopic, queueNamed, splitDurableName } from '@lockstep/kernel';
 import { queuePages } from '@lockstep/node';
@@ -34,7 +34,7 @@ export interface TopicSubscribers {
 const rowsPerTurn = 250;
 
 /** What the user of one HTTP request may see of the broker. The requests of a bulk share the lists that it keeps. */
-export class BrokerView {
+export class VisibleBroker {
   readonly #request: FastifyRequest;
   readonly #clock = new NodeClock();
   #rows = 0;
@@ -69,7 +69,7 @@ export class BrokerView {
   /** The sums over the queues. */
   totals(): Promise<DestinationFigures> {
     const addUp = async (): Promise<DestinationFigures> => {
-      let sum = noFigures;
+      let sum = emptyFigures;
       for await (const queue of this.queues('*')) sum = addFigures(sum, figuresOfQueue(queue));
       return sum;
     };
