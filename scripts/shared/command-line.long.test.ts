@@ -22,25 +22,25 @@ function run(name: string, ...args: readonly string[]): Ended {
 const measure = (...args: readonly string[]): Ended => run('measure', ...args);
 
 t.test('`pnpm measure` without a name lists all measurements', async (t) => {
-  t.match(measure(), { code: 0, out: /\n {2}reattach +\w/, err: '' });
+  t.match(measure(), { code: 0, out: /\n {2}recovery-times +\w/, err: '' });
 });
 
 t.test('`pnpm measure NAME --help` describes the options of that measurement', async (t) => {
-  t.match(measure('journal-bench', '--help'), {
+  t.match(measure('jms', '--help'), {
     code: 0,
-    out: /Usage: pnpm measure journal-bench[^]*--groups <sizes>/,
+    out: /Usage: pnpm measure jms[^]*--warm-up <seconds>/,
   });
 });
 
 t.test('an invalid name, option or value ends `pnpm measure` with exit code 2 and one message', async (t) => {
-  t.match(measure('journal'), { code: 2, out: '', err: /^error: unknown command 'journal'/ });
-  t.match(measure('journal-bench', '--group'), {
+  t.match(measure('jm'), { code: 2, out: '', err: /^error: unknown command 'jm'/ });
+  t.match(measure('jms', '--warm'), {
     code: 2,
     out: '',
-    err: /^error: unknown option '--group'\n.*--groups/,
+    err: /^error: unknown option '--warm'\n.*--warm-up/,
   });
-  const refused = { code: 2, out: '', err: /^error: option '--groups <sizes>' argument '1,y' is invalid/ };
-  t.match(measure('journal-bench', '--groups', '1,y'), refused);
+  const refused = { code: 2, out: '', err: /^error: option '--warm-up <seconds>' argument '1y' is invalid/ };
+  t.match(measure('jms', '--warm-up', '1y'), refused);
 });
 
 t.test('`pnpm chaos` describes its options, and refuses an unknown fault', async (t) => {
