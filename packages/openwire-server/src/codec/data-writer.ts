@@ -2,7 +2,9 @@ import { allocateKept } from '@lockstep/stomp-server/codec';
 
 import { encodeJavaText } from './java-text.ts';
 
-const firstBytes = 512;
+const spareBytes = 128;
+/** A writer expects as many bytes as it has had the last time, up to this number. */
+const expectedBytesMax = 64 * 1024;
 /** The limit of a length in two bytes. */
 export const shortTextBytesMax = 0xffff;
 /** The greatest number below 2⁶³. */
@@ -13,6 +15,7 @@ const noBytes = Buffer.alloc(0);
 export class DataWriter {
   #bytes: Buffer = noBytes;
   #at = 0;
+  #expectedBytes = 0;
 
   get length(): number {
     return this.#at;
@@ -30,7 +33,8 @@ export class DataWriter {
   /** Signed or unsigned. */
   short(value: number): void {
     const at = this.#advance(2);
-    this.#bytes.writeUInt16BE(value & 0xffff, at);
+    this.#bytes[at] = value >> 8;
+    this.#bytes[at + 1] = value;
   }
 
   int(value: number): void {
@@ -39,7 +43,11 @@ export class DataWriter {
 
   /** Fills in a length that was not known when its place was written. */
   replaceInt(offset: number, value: number): void {
-    this.#bytes.writeInt32BE(value | 0, offset);
+    const bytes = this.#bytes;
+    bytes[offset] = value >> 24;
+    bytes[offset + 1] = value >> 16;
+    bytes[offset + 2] = value >> 8;
+    bytes[offset + 3] = value;
   }
 
   long(value: number): void {
@@ -71,7 +79,7 @@ export class DataWriter {
 
   /** Writes text behind its length in two bytes. Text that is too long for that is cut off. */
   shortText(text: string): void {
-    if (text.length <= shortTextBytesMax && this.#writeAscii(text)) return;
+    if (this.shortAscii(text)) return;
     const bytes = encodeJavaText(text, shortTextBytesMax);
     this.short(bytes.length);
     this.bytes(bytes);
@@ -80,13 +88,15 @@ export class DataWriter {
   /** Returns all that has been written since the last call. The writer never changes these bytes again. */
   take(): Buffer {
     const written = this.#bytes.subarray(0, this.#at);
+    this.#expectedBytes = Math.min(this.#at, expectedBytesMax);
     this.#bytes = noBytes;
     this.#at = 0;
     return written;
   }
 
-  /** Returns false, and writes nothing, if a character needs more than one byte. */
-  #writeAscii(text: string): boolean {
+  /** Like `shortText`. Returns false, and writes nothing, if a character needs more than one byte, or the text is too long. */
+  shortAscii(text: string): boolean {
+    if (text.length > shortTextBytesMax) return false;
     const start = this.#advance(2 + text.length);
     const bytes = this.#bytes;
     for (let i = 0; i < text.length; i++) {
@@ -107,8 +117,10 @@ export class DataWriter {
     this.#at += count;
     if (this.#at > this.#bytes.length) {
       // The fields behind a large body must not double its buffer.
-      const larger = allocateKept(Math.max(2 * this.#bytes.length, this.#at + firstBytes)) as Buffer;
-      this.#bytes.copy(larger, 0, 0, start);
+      const larger = allocateKept(
+        Math.max(2 * this.#bytes.length, this.#at + spareBytes, this.#expectedBytes),
+      ) as Buffer;
+      if (start > 0) this.#bytes.copy(larger, 0, 0, start);
       this.#bytes = larger;
     }
     return start;

@@ -119,9 +119,11 @@ export function encodePrimitiveMap(map: ReadonlyMap<string, Primitive>): Buffer 
 
 /** The client writes these strings in Java's variant of UTF-8, but reads them as standard UTF-8. */
 function writeString(data: DataWriter, text: string): void {
-  const bytes = Buffer.from(text);
-  const isShort = bytes.length <= shortTextBytesMax;
+  // A UTF-16 unit takes at most three bytes.
+  const isShort = 3 * text.length <= shortTextBytesMax || Buffer.byteLength(text) <= shortTextBytesMax;
   data.byte(isShort ? typeCodes.string : longStringCode);
+  if (data.shortAscii(text)) return;
+  const bytes = Buffer.from(text);
   if (isShort) data.short(bytes.length);
   else data.int(bytes.length);
   data.bytes(bytes);

@@ -72,12 +72,17 @@ function isBrokersProperty(name: string, headers: ReadonlyMap<string, string>): 
   return name === 'JMSXUserID' || obeyedNames.has(name) || (name === 'scheduledJobId' && headers.has(name));
 }
 
+/** Consecutive messages usually have the same types. */
+let lastTypes = { list: '', types: new Map<string, string>() };
+
 function readTypes(list: string | undefined): ReadonlyMap<string, string> | null {
   if (list === undefined) return null;
+  if (list === lastTypes.list) return lastTypes.types;
   const types = new Map<string, string>();
   for (const entry of list.split(',')) {
     const [name = '', type = ''] = entry.split('=');
     types.set(name.includes('%') ? decodeEscapes(name) : name, type);
   }
+  lastTypes = { list, types };
   return types;
 }
