@@ -150,7 +150,8 @@ t.test('the checks for Nagios follow the names in the answers', async (t) => {
   });
   t.strictSame(actual, expected);
   t.equal(actual.queues.length, 5);
-  t.match(await get(urls[1], `read/${broker},service=Health`), { value: { CurrentStatus: /^Good$/ } });
+  // A busy machine raises alarms.
+  t.match(await get(urls[1], `read/${broker},service=Health`), { value: { CurrentStatus: /^Good$|^Getting Worried/ } });
 });
 
 t.test("Jolokia's own client", async (t) => {

@@ -49,7 +49,9 @@ async function findSlave(): Promise<ProcessNode> {
 /** The client begins at the node `first`. */
 async function logIn(java: Java, user: string, first: ProcessNode, mode: SessionMode = 'auto'): Promise<JmsSession> {
   const uri = failoverUriOf([first, ...cluster.nodes.filter((node) => node !== first)].map(openWireUriOf));
-  return (await JmsClient.connect(java, uri, { login: [user, 'test'] })).session(mode);
+  // An acknowledgement that is still on its way would be lost with a killed node.
+  const options = { sendAcksAsync: false };
+  return (await JmsClient.connect(java, uri, { login: [user, 'test'], options })).session(mode);
 }
 
 async function textsOf(messages: Promise<readonly JavaMessage[]>): Promise<readonly string[]> {

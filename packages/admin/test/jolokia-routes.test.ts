@@ -71,6 +71,13 @@ t.test('a pattern over many queues is read in many turns', async (t) => {
   t.ok(turns >= queues.length / 250, `${turns} turns`);
 });
 
+t.test('the health is good unless there is an alarm', async (t) => {
+  const health = `read/${broker('localhost')},service=Health/CurrentStatus`;
+  t.match(await get(health), { value: 'Getting Worried {link-down: link lyon is down}' });
+  Object.assign(node.alarms, { list: () => Promise.resolve({ items: [], missing: [] }) });
+  t.match(await get(health), { value: /^Good$/ });
+});
+
 t.test('globs and times', async (t) => {
   t.same(
     ['a*c', 'a?c', '*', 'abc*', 'a*b', '?'].map((glob) => matchesGlob(glob, 'abc')),
