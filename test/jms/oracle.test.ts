@@ -11,6 +11,7 @@ import { findMismatches, jmsSequences, startOracle } from './oracle/comparison.t
 import { findIntendedDifference, intendedDifferences } from './oracle/differences.ts';
 import { listOf } from './oracle/random-messages.ts';
 import { JmsTrial } from './oracle/trial.ts';
+import { xaSequences } from './oracle/xa-sequences.ts';
 import type { Java } from './java.ts';
 import type { Test } from 'tap';
 
@@ -33,8 +34,8 @@ const places = {
 };
 type PlaceName = keyof typeof places;
 
-async function compare(t: Test, java: Java, seed: string, at: readonly PlaceName[]): Promise<void> {
-  for (const [name, sequence] of Object.entries(jmsSequences)) {
+async function compare(t: Test, java: Java, seed: string, at: readonly PlaceName[], hasXa: boolean): Promise<void> {
+  for (const [name, sequence] of Object.entries({ ...jmsSequences, ...(hasXa ? xaSequences : {}) })) {
     await t.test(`${name}, seed ${seed}`, async (t) => {
       const run = async (uri: string): ReturnType<typeof JmsTrial.run> =>
         JmsTrial.run(java, uri, `${seed} ${name}`, sequence);
@@ -53,11 +54,12 @@ async function compare(t: Test, java: Java, seed: string, at: readonly PlaceName
 
 for (const version of clientVersions) {
   // The older clients share most of their code with the newest one.
-  const at: readonly PlaceName[] = isShortRun && version !== '6' ? ['one node'] : ['one node', 'a slave'];
+  const isThorough = !isShortRun || version === '6';
+  const at: readonly PlaceName[] = isThorough ? ['one node', 'a slave'] : ['one node'];
   if (isShortRun && version === '5.19') continue;
   t.test(`client ${version}`, async (t) => {
     const java = startJava(t, version);
-    for (const seed of seeds) await compare(t, java, `${seed}/${version}`, at);
+    for (const seed of seeds) await compare(t, java, `${seed}/${version}`, at, isThorough);
   });
 }
 

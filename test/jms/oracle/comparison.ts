@@ -5,7 +5,6 @@ import { edgeSequences } from './edge-sequences.ts';
 import { messageSequences } from './message-sequences.ts';
 import { sessionSequences } from './session-sequences.ts';
 import { toolSequences } from './tool-sequences.ts';
-import { xaSequences } from './xa-sequences.ts';
 import type { JmsSequence, Observation } from './trial.ts';
 
 export const jmsSequences: Readonly<Record<string, JmsSequence>> = {
@@ -14,7 +13,6 @@ export const jmsSequences: Readonly<Record<string, JmsSequence>> = {
   ...destinationSequences,
   ...toolSequences,
   ...edgeSequences,
-  ...xaSequences,
 };
 
 /** These make ActiveMQ keep the order that Lockstep always keeps. */
