@@ -4,6 +4,7 @@
  */
 import { register } from 'node:module';
 
+import { branchMutants } from '../mutants/branch-mutants.ts';
 import { featureMutants } from '../mutants/feature-mutants.ts';
 import { neighbourMutants } from '../mutants/neighbour-mutants.ts';
 import { networkMutants } from '../mutants/network-mutants.ts';
@@ -14,6 +15,7 @@ import { sequenceMutants } from '../mutants/sequence-mutants.ts';
 const mutant = [
   ...sourceMutants,
   ...featureMutants,
+  ...branchMutants,
   ...sequenceMutants,
   ...networkMutants,
   ...rightsMutants,
