@@ -75,7 +75,7 @@ export interface BranchSend {
 }
 
 /** The messages of one queue that a branch has acknowledged. They stay there, and nobody else gets them. */
-export interface HeldMessages {
+export interface BranchMessages {
   readonly queue: string;
   readonly positions: readonly number[];
 }
@@ -92,7 +92,7 @@ export interface BranchView extends BranchName {
   /** By position, in their order. After a commit: those that have not entered their queues yet. */
   readonly sends: ReadonlyMap<number, BranchSend>;
   /** Empty once the branch is decided. */
-  readonly held: readonly HeldMessages[];
+  readonly held: readonly BranchMessages[];
 }
 
 /** The branches as a node has applied them. */

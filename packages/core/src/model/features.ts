@@ -21,6 +21,8 @@ export const featureLevels = {
   preparedBranches: 11,
   /** The master's refusals have the codes `forbidden`, `in-use`, `not-found` and `unsupported`. */
   refusalCauses: 11,
+  /** The master can remove the schedules that are due in a period. */
+  removalPeriods: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -49,6 +49,11 @@ export class WireMessageIds {
     };
   }
 
+  /** The id of an advisory, which the translation makes itself. */
+  nextAdvisoryId(): Draft<'MessageId'> {
+    return this.toWire(`advisory-${this.#producerSequence}`, undefined, 0);
+  }
+
   /** Returns the number of the delivery; null: the id stems from an earlier connection of the client. */
   sequenceOf({ producerId, brokerSequence }: Structure<'MessageId'>): number | null {
     const isOwn = !this.#isFaultTolerant || producerId?.connectionId === this.#producerId.connectionId;

@@ -8,7 +8,7 @@ import type {
   BranchSend,
   BranchStatus,
   BranchView,
-  HeldMessages,
+  BranchMessages,
 } from '../../model/branches.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { addAmount, subtractAmount } from '../../model/destinations/queue-amounts.ts';
@@ -23,7 +23,7 @@ export interface Branch extends BranchView {
   status: BranchStatus;
   mayHaveSent: boolean;
   readonly sends: Map<number, BranchSend>;
-  held: readonly HeldMessages[];
+  held: readonly BranchMessages[];
 }
 
 /**
