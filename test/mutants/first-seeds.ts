@@ -88,4 +88,5 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'explain does not name the job that runs alone': 16,
   'the topics of a full queue resume one by one': 56,
   'all users share the chosen names of temporary destinations': 4,
+  'XA: a new master gives a message that is handed back to another consumer': 8,
 };

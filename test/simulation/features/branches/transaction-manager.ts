@@ -10,7 +10,7 @@ import type { FeatureContext } from '../feature.ts';
 const owner = { host: defaultHost, login: '' };
 const workEveryMs = 150;
 
-export type Decision = 'commit' | 'rollBack';
+type Decision = 'commit' | 'rollBack';
 
 export function headersOfStep(step: BranchStep, xid: string): (readonly [string, string])[] {
   return [
