@@ -22,6 +22,7 @@ export const brokenBuildNames = [
   'stores-repeated-jms-sends',
   'reports-a-false-rollback',
   'repeats-wire-ids',
+  'prepares-replayed-branches',
 ] as const;
 export type BrokenBuildName = (typeof brokenBuildNames)[number];
 
@@ -123,12 +124,24 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     edits: [
       {
         file: 'session/jms-transactions.js',
-        from: 'client.answer(command, refusal && ',
-        to: "client.answer(command, name === '3' ? takenBack : refusal && ",
+        from: 'client.answer(command, refusal));',
+        to: 'client.answer(command, this.#lastName === 3 ? acksMayBeLost : refusal));',
       },
     ],
     nemeses: [],
     breaks: 'phantoms',
+    needsJms: true,
+  },
+  'prepares-replayed-branches': {
+    edits: [
+      {
+        file: 'xa/xa-branches.js',
+        from: 'const obstacle = transaction.findObstacle();',
+        to: 'if (transaction.acknowledged.size === 0) return null; const obstacle = transaction.findObstacle();',
+      },
+    ],
+    nemeses: [],
+    breaks: 'halfTransactions',
     needsJms: true,
   },
   'repeats-wire-ids': {

@@ -1,3 +1,4 @@
+import type { Broker } from '@lockstep/core';
 import t from 'tap';
 
 import { branchAlarms } from '../../src/alarms/branch-alarms.ts';
@@ -7,8 +8,10 @@ const minuteMs = 60_000;
 /** Each branch is its status and its age in minutes. Their ids count from 1. */
 function alarmsOf(branches: readonly (readonly [string, number])[], isMaster = true) {
   const views = branches.map(([status, age], index) => ({ status, position: index + 1, preparedMs: -age * minuteMs }));
-  const broker: any = { isMaster, time: { now: () => 0 }, replica: { branches: { listUnfinished: () => views } } };
-  return branchAlarms(broker).map(({ code, reason }) => `${code}: ${reason.split(' prepared')[0]}`);
+  const broker = { isMaster, time: { now: () => 0 }, replica: { branches: { listUnfinished: () => views } } };
+  return branchAlarms(broker as unknown as Broker).map(
+    ({ code, reason }) => `${code}: ${reason.split(' prepared')[0]}`,
+  );
 }
 
 t.test('an alarm names the branches that have waited for five minutes, and the revived ones at once', async (t) => {
