@@ -202,7 +202,7 @@ export type { TransferRefusal, RefusedNumber, SeriesProgress, SharedRefusal } fr
 export { ReceivedNumbers } from './links/received-numbers.ts';
 export type { NumberRange } from './links/received-numbers.ts';
 export { idInHost, isHostedId, keyInHost, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
-export { compareSeries, seriesLane } from './links/series-id.ts';
+export { compareSeries, receivedSeriesKey } from './links/series-id.ts';
 export type { LinkedBroker, SeriesId } from './links/series-id.ts';
 export { compareStamps, RemoteInterests } from './links/remote-interests.ts';
 export type { DemandStamp, InterestGroup, RemoteInterest } from './links/remote-interests.ts';

@@ -15,7 +15,8 @@ import type { LinkExit, LinkList, NetworkLinks } from './network-links.ts';
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
   /**
-   * The number of messages that the clients can accept at a time; null: unlimited.
+   * The total capacity of the clients, in messages; null: unlimited. The field has this name on the wire, but grants
+   * nothing: a link sends only for the credit of a `grant` message.
    *
    * It is 0 while the queue is paused, or while its only consumers are workers that are shutting down and finishing
    * their jobs. Other brokers must then send nothing, even if they have credit left. The consumers still keep their
@@ -116,10 +117,10 @@ export interface RemoteDemandSource {
    */
   passesRefused(topic: string, broker: string): boolean;
   /**
-   * True if the link can take a message of the queue. After false, the links call `DispatchPort.handleNewCredit` as
+   * True if the link can take a message of the queue. After false, the links call `DispatchPort.handleNewCapacity` as
    * soon as the link can take one.
    */
-  hasCredit(queue: string, link: string): boolean;
+  hasCapacity(queue: string, link: string): boolean;
   /**
    * Asks whether the link takes the message now, without using any credit. Returns the credit that the message would
    * use if so, and null if not. A number means "not yet": it is the time at which to ask again.
@@ -133,7 +134,10 @@ export interface RemoteDemandSource {
   returnCredit(taken: ChosenLinkCredit): void;
 }
 
-/** Capacity of local clients for a queue or a pattern, in messages. */
+/**
+ * How many messages of a queue or pattern this broker can take. *Capacity* is what consumers can take now, within their
+ * prefetch windows. *Room* is what the limits allow the broker to store, whether or not a consumer takes it.
+ */
 export interface LocalCapacity {
   /** Free capacity after all local messages have been delivered. */
   readonly freeCapacity: number;
@@ -145,9 +149,9 @@ export interface LocalCapacity {
    */
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
-  readonly queueSpace: number;
-  /** Like `queueSpace`, for messages that no client here takes at once: see `ForwardLimits.countTransitSpace`. */
-  readonly transitSpace: number;
+  readonly queueRoom: number;
+  /** Like `queueRoom`, for messages that no client here takes at once: see `ForwardLimits.countTransitRoom`. */
+  readonly transitRoom: number;
   /** Messages in the queue that no client holds; 0 for a pattern. */
   readonly waiting: number;
 }
@@ -269,9 +273,9 @@ export interface LinkStatePort {
   boundLinks(): Iterable<string>;
   /**
    * Returns how far this broker has stored another broker's series; undefined: that broker has never begun one. The
-   * argument is a result of `seriesLane`, which names the sender and its link.
+   * argument is a result of `receivedSeriesKey`, which names the sender and its link.
    */
-  received(lane: string): SeriesProgress | undefined;
+  received(key: string): SeriesProgress | undefined;
   /** Like `received`, for all senders and links. */
   receivedSeries(): Iterable<SeriesProgress>;
   /** The topics that each other broker wants. An interest is such demand in the log, where it outlasts the link. */
@@ -318,8 +322,8 @@ export interface DispatchPort {
    * The link has connected, and all demand behind it is known. Queues that have waited for it resume (`AwaitedLinks`).
    */
   handleLinkUp(link: string): void;
-  /** Each link may have new credit for its queue. Returns true if the dispatcher has work for the next turn. */
-  handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
+  /** Each link may have new capacity for its queue. Returns true if the dispatcher has work for the next turn. */
+  handleNewCapacity(resumed: readonly QueueOnLink[]): boolean;
   /** Lists the messages that stay in their queues because a neighbour keeps refusing them for their size. */
   listOversized(): readonly OversizedMessages[];
 }
@@ -416,9 +420,9 @@ export interface OutgoingPort {
  *
  * 1. Lyon: `localDemand.takeChanged` names the queue. The link announces the result of `demandFor` to Paris, and grants
  *    credit by `capacityFor`.
- * 2. Paris: the link reports both with `dispatch.handleDemandChange` and `dispatch.handleNewCredit`.
+ * 2. Paris: the link reports both with `dispatch.handleDemandChange` and `dispatch.handleNewCapacity`.
  * 3. Paris: the dispatcher finds the link with `consumersFor`, and treats it as a consumer of the queue. It calls
- *    `hasCredit`, `choose` and `reserve` for the message, and the master proposes to bind the message to the link.
+ *    `hasCapacity`, `choose` and `reserve` for the message, and the master proposes to bind the message to the link.
  * 4. Paris: that entry is committed. The message has left its queue, and `state.bound` shows it as number 7.
  * 5. Paris: the link gets the headers and the body from `outgoing.read` and `outgoing.toForwarded`, and sends them.
  * 6. Lyon: the link checks the message with `incoming.refusalOf`, and calls `incoming.receiveMessage`, which proposes

@@ -43,15 +43,15 @@ export function compareSeries(left: SeriesId, right: SeriesId): number {
 }
 
 /**
- * Caches the last result of `seriesLane`. Each message from a link needs the key, and a map would have to hash a newly
+ * Caches the last result of `receivedSeriesKey`. Each message from a link needs the key, and a map would have to hash a newly
  * built text each time.
  */
-let lastLane = { broker: '', link: '', key: '/' };
+let lastKey = { broker: '', link: '', key: '/' };
 
 /** Returns the key under which a receiver stores its progress in a sender's series. */
-export function seriesLane({ broker, link }: Pick<SeriesId, 'broker' | 'link'>): string {
-  if (broker !== lastLane.broker || link !== lastLane.link) lastLane = { broker, link, key: `${broker}/${link}` };
-  return lastLane.key;
+export function receivedSeriesKey({ broker, link }: Pick<SeriesId, 'broker' | 'link'>): string {
+  if (broker !== lastKey.broker || link !== lastKey.link) lastKey = { broker, link, key: `${broker}/${link}` };
+  return lastKey.key;
 }
 
 /**

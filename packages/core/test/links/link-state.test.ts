@@ -5,7 +5,7 @@ import { lostCommand } from '../../src/model/commands/encoder.ts';
 import { linkCommand, receiveMessageCommand } from '../../src/model/commands/links.ts';
 import type { LinkEntry } from '../../src/model/commands/links.ts';
 import { beginRecordsCommand } from '../../src/model/commands/streams.ts';
-import { Broker, seriesInHost, seriesLane } from '../../src/index.ts';
+import { Broker, seriesInHost, receivedSeriesKey } from '../../src/index.ts';
 import type { BrokerOptions, ForwardedMessage, TransferRefusal, RefusedNumber, SeriesId } from '../../src/index.ts';
 import { Bench, deliveries, newMessage, send, settle, subscribe, tags } from '../support/test-bench.ts';
 
@@ -300,7 +300,12 @@ t.test('what was received before the virtual hosts were separated is not accepte
     { type: 'beginReceived', series },
     { type: 'openSeries', link: 'm', peer: { ...peer, hostMark: '@shop' } },
   );
-  t.same(links.received.get(seriesLane(series))?.progress, { id: series, received: 1, ended: true, refused: [] });
+  t.same(links.received.get(receivedSeriesKey(series))?.progress, {
+    id: series,
+    received: 1,
+    ended: true,
+    refused: [],
+  });
   t.same(links.bound.get('m')?.series.peer, { ...peer, hostMark: '@shop' });
   bench.check(t);
   t.same(

@@ -4,7 +4,7 @@ import type { Connection } from '@lockstep/kernel';
 import { FrameParser, FrameWriter, StompError, writeError } from '@lockstep/stomp-server/codec';
 import type { CodecLimits, Frame } from '@lockstep/stomp-server/codec';
 
-import { exceedsWhenParsed } from '../demand/demand-room.ts';
+import { exceedsWhenParsed } from '../demand/demand-memory.ts';
 import { faultTexts } from '../link/link-fault.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import { isControlFrame, readTransferNumber, readLinkMessage, writeLinkMessage } from './link-frames.ts';

@@ -26,7 +26,7 @@ const names = {
   series: encodeText('lockstep-series'),
   number: encodeText('lockstep-number'),
   settled: encodeText('lockstep-settled'),
-  account: encodeText('lockstep-account'),
+  creditKey: encodeText('lockstep-account'),
   timestamp: encodeText('lockstep-timestamp'),
   envelope: encodeText('lockstep-envelope'),
   path: encodeText('lockstep-path'),
@@ -54,7 +54,7 @@ class SteadyHeader<Value> {
 
 const steady = {
   destination: new SteadyHeader('destination', String),
-  account: new SteadyHeader('lockstep-account', String),
+  creditKey: new SteadyHeader('lockstep-account', String),
   origin: new SteadyHeader('lockstep-origin', String),
   series: new SteadyHeader('lockstep-series', parseSeries),
   path: new SteadyHeader('lockstep-path', (text): readonly string[] => text.split(',')),
@@ -92,7 +92,7 @@ export function writeLinkMessage(
     writer.number(names.settled, message.settled);
     if (message.isRetry === true) writer.header('lockstep-retry', 'true');
   }
-  if (creditKey !== null) writer.header(names.account, creditKey);
+  if (creditKey !== null) writer.header(names.creditKey, creditKey);
   writeCarried(writer, carried);
   writer.end(carried.body);
 }
@@ -133,7 +133,7 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   }
   const message = readCarried(frame);
   if (message === null) return null;
-  const creditKey = steady.account.read(frame) ?? null;
+  const creditKey = steady.creditKey.read(frame) ?? null;
   const series = steady.series.read(frame);
   if (series === undefined) return { type: 'pass', creditKey, message };
   const number = frame.naturalNumber('lockstep-number');

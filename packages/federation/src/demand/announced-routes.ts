@@ -1,8 +1,8 @@
 import { compareStamps } from '@lockstep/core';
 
 import type { FoundRoute } from './best-routes.ts';
-import { RouteCost } from './demand-room.ts';
-import type { DemandUsage } from './demand-room.ts';
+import { RouteCost } from './demand-memory.ts';
+import type { DemandUsage } from './demand-memory.ts';
 import { comparePaths, isStoredRoute } from './demand-route.ts';
 import type { BrokerAnnouncement, DemandAnnouncement, DemandRoute } from './demand-route.ts';
 

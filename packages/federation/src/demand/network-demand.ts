@@ -7,7 +7,7 @@ import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes } from './announced-routes.ts';
 import { Announcements } from './announcements.ts';
 import type { AnnouncementProgress } from './announcements.ts';
-import type { DemandUsage } from './demand-room.ts';
+import type { DemandUsage } from './demand-memory.ts';
 import {
   isCollecting,
   isPresence,

@@ -1,4 +1,4 @@
-import { compareSeries, seriesLane } from '@lockstep/core';
+import { compareSeries, receivedSeriesKey } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
 import type { LinkStore } from './link-types.ts';
@@ -22,7 +22,7 @@ export function checkAction<M>(action: LinkAction<M>, store: LinkStore<M>): void
     assert(series !== null && compareSeries(series.id, message.series) === 0, 'a request names the committed series');
   } else if (message.type === 'progress' || message.type === 'ended') {
     const { progress } = message;
-    const committed = store.received(seriesLane(progress.id));
+    const committed = store.received(receivedSeriesKey(progress.id));
     assert(progress.received === committed?.received, 'a reply contains the committed progress');
     if (message.type === 'ended')
       assert(committed.ended || compareSeries(committed.id, message.series) > 0, 'an ended series accepts no more');

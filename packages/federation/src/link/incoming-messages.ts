@@ -1,15 +1,15 @@
-import { compareSeries, seriesLane } from '@lockstep/core';
+import { compareSeries, receivedSeriesKey } from '@lockstep/core';
 import type { RefusedNumber, TransferRefusal, SeriesId, SeriesProgress, SharedRefusal } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { GrantedCredit } from './link-credit.ts';
-import type { AvailableCredit } from './link-credit.ts';
+import type { ReceiverCapacity } from './link-credit.ts';
 
 /** The committed state that the receiving side of a link reads. */
 export interface ReceivingStore<M> {
   /** Committed progress of the series from that broker over that link; undefined: it has never sent any. */
-  received(lane: string): SeriesProgress | undefined;
+  received(key: string): SeriesProgress | undefined;
   /** Why the message is refused; null: it is accepted. */
   refusalFor(message: M): TransferRefusal | null;
   /** See `IncomingPort.sharedRefusals`. */
@@ -98,7 +98,7 @@ export class IncomingMessages<M> {
   }
 
   /** Grants credit for these destinations and patterns. */
-  grantCredit(available: Iterable<AvailableCredit>, out: LinkAction<M>[]): void {
+  grantCredit(available: Iterable<ReceiverCapacity>, out: LinkAction<M>[]): void {
     const limits: [string, number][] = [];
     const creditKeys: string[] = [];
     for (const credit of available) {
@@ -117,7 +117,7 @@ export class IncomingMessages<M> {
   pump(nowMs: number, out: LinkAction<M>[]): void {
     if (this.#beginningSeries !== null) this.#answerBegin(this.#beginningSeries, out);
     if (this.#endingSeries !== null) this.#answerEnd(this.#endingSeries, out);
-    const progress = this.#series === null ? undefined : this.#store.received(seriesLane(this.#series));
+    const progress = this.#series === null ? undefined : this.#store.received(receivedSeriesKey(this.#series));
     if (progress === undefined) return;
     if (progress.received > this.#confirmedUpTo) {
       const refused = progress.refused.filter(({ number }) => number > this.#confirmedUpTo);
@@ -137,7 +137,7 @@ export class IncomingMessages<M> {
 
   checkInvariants(): void {
     if (this.#series === null) return;
-    const progress = this.#store.received(seriesLane(this.#series));
+    const progress = this.#store.received(receivedSeriesKey(this.#series));
     assert(progress !== undefined, 'a series is open only after its beginning is committed');
     const order = compareSeries(progress.id, this.#series);
     assert(order >= 0, 'the committed series of a sender never goes back');
@@ -149,7 +149,7 @@ export class IncomingMessages<M> {
   }
 
   #answerBegin(series: SeriesId, out: LinkAction<M>[]): void {
-    const progress = this.#store.received(seriesLane(series));
+    const progress = this.#store.received(receivedSeriesKey(series));
     if (progress === undefined || compareSeries(progress.id, series) < 0) return;
     this.#beginningSeries = null;
     this.#series = compareSeries(progress.id, series) === 0 && !progress.ended ? series : null;
@@ -158,7 +158,7 @@ export class IncomingMessages<M> {
   }
 
   #answerEnd(series: SeriesId, out: LinkAction<M>[]): void {
-    const progress = this.#store.received(seriesLane(series));
+    const progress = this.#store.received(receivedSeriesKey(series));
     if (progress === undefined) return;
     const order = compareSeries(progress.id, series);
     if (order < 0 || (order === 0 && !progress.ended)) return;

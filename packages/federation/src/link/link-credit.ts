@@ -1,5 +1,16 @@
-/** Credit that the remote broker has granted, for each destination or pattern. Counts start with the connection. */
+/**
+ * The credit that the remote broker has granted. *Credit* is the number of queue messages that the receiver allows the
+ * sender to transfer. It is counted separately for each *credit key*: the queue or pattern of the receiver's demand.
+ * Topic messages need no credit.
+ *
+ * For example, the receiver grants the limit 10 for /queue/jobs. The link has sent 6 messages, and the master is
+ * binding 1 more, so the credit is 3. A later grant of the limit 15 raises it to 8.
+ */
 export class LinkCredit {
+  /**
+   * By credit key. `limit` and `sent` are totals since the connection began, or since the key was last closed.
+   * `reserved`: messages that are being bound. `granted`: see `lastGranted`.
+   */
   readonly #byKey = new Map<string, { limit: number; sent: number; reserved: number; granted: number }>();
   #reserved = 0;
 
@@ -42,7 +53,7 @@ export class LinkCredit {
   /** Drops the reservations of the previous series: its remaining proposals do not reach the new one. */
   clearReservations(): void {
     this.#reserved = 0;
-    for (const creditKey of this.#byKey.values()) creditKey.reserved = 0;
+    for (const known of this.#byKey.values()) known.reserved = 0;
   }
 
   /** Cancels a reservation whose message was not bound. */
@@ -62,8 +73,8 @@ export class LinkCredit {
   }
 }
 
-/** How many messages of a destination or pattern a receiving broker can accept. */
-export interface AvailableCredit {
+/** How many messages of a destination or pattern a receiving broker can accept. Its grants follow from this. */
+export interface ReceiverCapacity {
   readonly creditKey: string;
   /** Messages that local clients can take beyond those that this broker already holds. */
   readonly freeCapacity: number;
@@ -74,7 +85,7 @@ export interface AvailableCredit {
   /** Messages that have arrived and are not in the log yet. They will use part of `freeCapacity`. */
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number. */
-  readonly queueSpace: number;
+  readonly queueRoom: number;
   /** True if nobody here or beyond wants the credit key any more. */
   readonly isEnded?: boolean;
 }
@@ -119,8 +130,8 @@ export class GrantedCredit {
     totalCapacity,
     forwardable,
     arriving,
-    queueSpace,
-  }: AvailableCredit): number | null {
+    queueRoom,
+  }: ReceiverCapacity): number | null {
     let known = this.#byKey.get(creditKey);
     if (known === undefined) {
       if (freeCapacity + forwardable === 0) return null;
@@ -135,7 +146,7 @@ export class GrantedCredit {
       known.sample.isShort = true;
     const isSampleOver = adjustExtra(known, stored, totalCapacity);
     const acceptable = freeCapacity + forwardable + (freeCapacity > 0 ? known.extra : 0);
-    const credit = Math.max(0, Math.min(acceptable, queueSpace) - arriving);
+    const credit = Math.max(0, Math.min(acceptable, queueRoom) - arriving);
     const limit = known.received + credit;
     const isNew = limit > known.limit && known.limit - known.received <= credit / 2;
     if (isNew) known.limit = limit;

@@ -1,7 +1,7 @@
 import type { LinkedBroker, LinkFilter } from '@lockstep/core';
 
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
-import type { AvailableCredit } from './link-credit.ts';
+import type { ReceiverCapacity } from './link-credit.ts';
 import type { ReceivingStore } from './incoming-messages.ts';
 import type { LinkMessage } from './messages.ts';
 import type { SendingStore } from './outgoing-messages.ts';
@@ -16,7 +16,7 @@ export interface LinkOptions {
   readonly sends: boolean;
   readonly takes: boolean;
   readonly filter: LinkFilter;
-  /** Messages that may be bound to the link before the remote broker confirms them. */
+  /** The link's window in messages: how many may be bound to it before the remote broker confirms them. */
   readonly inFlightMax: number;
   /** Message bytes per second; Infinity: no limit. */
   readonly bytesPerSecondMax: number;
@@ -49,7 +49,7 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
    * Yields how many messages this broker can accept for each destination with local or remote demand. `all`: for all of
    * them; otherwise at least for those whose capacity has changed since the last call.
    */
-  availableCredit(all: boolean): Iterable<AvailableCredit>;
+  receiverCapacities(all: boolean): Iterable<ReceiverCapacity>;
   /** Counts the messages whose binding to the link is proposed, and not applied yet. */
   countBinding(): number;
   /**
@@ -58,7 +58,7 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
    */
   canReroute(): boolean;
   /** Whether the broker has the memory for this announcement of the remote broker. */
-  hasRoomFor(announcement: DemandAnnouncement): boolean;
+  hasMemoryFor(announcement: DemandAnnouncement): boolean;
   /** Returns the remote broker as the link's series records it. */
   receiverOf(hello: LinkedBroker): LinkedBroker;
   /** Whether another link of the virtual host is connected to a broker with the same id and a different incarnation. */

@@ -160,11 +160,11 @@ export class Link<M> implements LinkCapacity {
     return this.#options.filter.passes(destination) && this.#options.admits?.(destination, bytes) !== false;
   }
 
-  availableFor(creditKey: string, nowMs: number): number {
-    return Math.min(this.#outgoing.credit.availableFor(creditKey), this.windowAvailable(nowMs));
+  capacityFor(creditKey: string, nowMs: number): number {
+    return Math.min(this.#outgoing.credit.availableFor(creditKey), this.freeWindow(nowMs));
   }
 
-  creditFor(creditKey: string, backlog: number | null): number {
+  forwardableFor(creditKey: string, backlog: number | null): number {
     const { credit } = this.#outgoing;
     const available = Math.min(credit.availableFor(creditKey), this.#options.inFlightMax);
     if (backlog === null || available === 0) return available;
@@ -174,17 +174,17 @@ export class Link<M> implements LinkCapacity {
   }
 
   /** Messages of any destination that may be bound before the remote broker confirms more. */
-  windowAvailable(nowMs: number): number {
+  freeWindow(nowMs: number): number {
     if (!this.isReady(nowMs)) return 0;
     return Math.max(0, this.#options.inFlightMax - this.#store.bound()!.size - this.#outgoing.credit.reservedCount);
   }
 
   /** Whether the link has messages in transfer or cannot send, while the remote broker refuses nothing. */
   isBusy(nowMs: number): boolean {
-    return this.windowAvailable(nowMs) < this.#options.inFlightMax && this.lanes.list(nowMs).length === 0;
+    return this.freeWindow(nowMs) < this.#options.inFlightMax && this.lanes.list(nowMs).length === 0;
   }
 
-  /** Whether the link takes messages now, as far as its window has room for the stored ones. */
+  /** Whether the link takes messages now, as far as its window is free for the stored ones. */
   isReady(nowMs: number): boolean {
     return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
   }
@@ -203,8 +203,8 @@ export class Link<M> implements LinkCapacity {
    */
   reserve(creditKey: string | null, bytes: number, nowMs: number): void {
     if (this.#options.checksInvariants === true) {
-      assert(this.windowAvailable(nowMs) > 0, 'a message is bound only to an open link with room');
-      assert(creditKey === null || this.availableFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
+      assert(this.freeWindow(nowMs) > 0, 'a message is bound only to an open link with a free window');
+      assert(creditKey === null || this.capacityFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
     }
     this.#outgoing.credit.reserve(creditKey);
     this.spendRate(bytes, nowMs);
@@ -363,7 +363,7 @@ export class Link<M> implements LinkCapacity {
   #announceDemand(nowMs: number, out: LinkAction<M>[]): void {
     if (!this.#announcesDemand) return;
     if (this.#hasPendingDemand && nowMs >= this.#nextAnnouncementMs) this.#sendAnnouncement(nowMs, out);
-    this.#incoming.grantCredit(this.#store.availableCredit(!this.#hasGrantedAll), out);
+    this.#incoming.grantCredit(this.#store.receiverCapacities(!this.#hasGrantedAll), out);
     this.#hasGrantedAll = true;
   }
 
@@ -426,7 +426,7 @@ export class Link<M> implements LinkCapacity {
   ): LinkFault | null {
     switch (message.type) {
       case 'demand':
-        if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
+        if (!this.#store.hasMemoryFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
         // The link starts to send as soon as the first part of the demand arrives. Transient messages are dropped until
         // it starts, so it does not wait for the last part. Bound messages whose demand is not in that part return to

@@ -14,9 +14,12 @@ function spanOf(roundTripMs: number): number {
 }
 
 /**
- * Limits the bytes of stored messages that a link has in flight, so that a backlog waits in its queue and not in the
- * line. The limit is what the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It
- * therefore doubles with each round trip, until the line is the bottleneck.
+ * A link's *window* is the sender's own limit on the stored messages that the receiver has not confirmed, whatever
+ * their destinations. It has two parts: a fixed number of messages (`LinkOptions.inFlightMax`), and this class.
+ *
+ * This class limits the bytes in flight, so that a backlog waits in its queue and not in the line. The limit is what
+ * the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It therefore doubles with each
+ * round trip, until the line is the bottleneck.
  *
  * Once the connection has carried `bytesMin` in such a time, the limit stays at least that high, unless the line becomes
  * too slow. For example, a line of 6 kB/s needs 11 s for these bytes, and every request would wait that long:

@@ -82,7 +82,7 @@ export function canReroute(port: LinkPort, demand: NetworkDemand, router: Messag
       if (checked.has(`${destination} ${broker}`)) continue;
       checked.add(`${destination} ${broker}`);
       const other = router.linkTo({ destination, path, arrivedMs: -Infinity, bytes }, broker);
-      if (other !== undefined && other.windowAvailable(nowMs) > 0) return true;
+      if (other !== undefined && other.freeWindow(nowMs) > 0) return true;
     }
   return false;
 }

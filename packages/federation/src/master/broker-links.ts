@@ -79,6 +79,7 @@ export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants
 export interface RemoteCapacity {
   readonly link: string;
   readonly broker: string;
+  /** The link's capacity for the queue, in messages. `explain` shows it to users under this name. */
   readonly room: number;
   /** The queue is paused at that broker. */
   readonly isPaused?: boolean;

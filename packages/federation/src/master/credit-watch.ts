@@ -4,7 +4,7 @@ import { hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { isQueueDemand } from '../demand/network-demand.ts';
-import type { AvailableCredit } from '../link/link-credit.ts';
+import type { ReceiverCapacity } from '../link/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { RemoteDemandPort } from './remote-demand-port.ts';
 
@@ -20,7 +20,7 @@ interface WatchedKeys {
   readonly changed: Set<string>;
   /** Credit keys that are examined in every turn, because no event announces their capacity. */
   readonly polled: Set<string>;
-  /** Credit keys whose capacity is used up. They wait for `markRoom`. */
+  /** Credit keys whose capacity is used up. They wait for `markCapacity`. */
   readonly busy: Set<string>;
   /** After the link has connected: the search through all credit keys; null: it has ended. */
   all: Iterator<string> | null;
@@ -90,33 +90,33 @@ export class CreditWatch {
     return this.#demand.relaysTo(link) || this.#demand.localDemand(creditKey) !== null;
   }
 
-  /** The queue or its consumers may have more room than before. */
-  markRoom(queue: string): void {
+  /** The queue or its consumers may take more messages than before. */
+  markCapacity(queue: string): void {
     for (const { changed, busy } of this.#watched.values()) if (busy.has(queue)) changed.add(queue);
   }
 
-  /** See `LinkStore.availableCredit`. `peer`: the broker behind the link. */
-  *availableFor(link: string, peer: string): Iterable<AvailableCredit> {
+  /** See `LinkStore.receiverCapacities`. `peer`: the broker behind the link. */
+  *receiverCapacities(link: string, peer: string): Iterable<ReceiverCapacity> {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
     for (const creditKey of takeDue(watched)) {
-      const { waiting, transitSpace, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
-      const { freeCapacity, totalCapacity, arriving, queueSpace } = capacity;
+      const { waiting, transitRoom, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
+      const { freeCapacity, totalCapacity, arriving, queueRoom } = capacity;
       let hasBacklog = false;
       const forwardable = this.#router.forwardableFor(creditKey, peer, (next) => {
         if (!this.#blocked.waitsForLink(creditKey, next)) return null;
         hasBacklog = true;
         return waiting;
       });
-      const room = freeCapacity + forwardable;
-      const isEnded = !this.#mayAnnounce(link, creditKey) || (room === 0 && !this.#isWanted(creditKey, peer));
+      const acceptable = freeCapacity + forwardable;
+      const isEnded = !this.#mayAnnounce(link, creditKey) || (acceptable === 0 && !this.#isWanted(creditKey, peer));
       // The queue's limits hold credit back until some of its messages are gone.
-      const isLimited = queueSpace < room || transitSpace < forwardable;
-      const isBusy = !isEnded && (room === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
+      const isLimited = queueRoom < acceptable || transitRoom < forwardable;
+      const isBusy = !isEnded && (acceptable === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
       busy.delete(creditKey);
       if (arriving > 0 || (isBusy && hasWildcard(creditKey))) polled.add(creditKey);
       else if (isBusy) busy.add(creditKey);
-      yield { creditKey, ...capacity, forwardable: Math.min(forwardable, transitSpace), isEnded };
+      yield { creditKey, ...capacity, forwardable: Math.min(forwardable, transitRoom), isEnded };
     }
   }
 

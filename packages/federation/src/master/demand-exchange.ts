@@ -155,7 +155,7 @@ export class DemandExchange {
       }
     }
     const resumed = remoteDemand.takeResumed();
-    const dispatcherHasWork = port.dispatch.handleNewCredit(resumed);
+    const dispatcherHasWork = port.dispatch.handleNewCapacity(resumed);
     if (dispatcherHasWork || resumed.length > 0 || creditWatch.isBehind) this.isFlushDue = true;
   }
 }

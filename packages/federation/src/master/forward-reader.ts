@@ -64,7 +64,7 @@ interface Copy {
  */
 type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
 
-/** Lets each link read the forward queues of the brokers behind it, as far as its window has room. */
+/** Lets each link read the forward queues of the brokers behind it, as far as its window is free. */
 export class ForwardReader {
   readonly oversized: OversizedForwards;
   readonly #context: LinkContext;
@@ -163,13 +163,13 @@ export class ForwardReader {
     if (!cursor.origins.endTurn()) this.#dueMs = this.#nowMs;
   }
 
-  /** Moves the cursors on, and reserves the link's room for the copies that it returns. */
+  /** Moves the cursors on, and reserves the link's window for the copies that it returns. */
   #choose(link: AnyLink, sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
     const { remoteDemand } = this.#context;
     const turns = this.#turnsOf(link);
-    const hasRoom = (): boolean => link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
-    const yields = turns.hasServedTopics && hasRoom() && remoteDemand.isAwaited(link.name);
-    if (hasRoom()) turns.hasServedTopics = false;
+    const hasFreeWindow = (): boolean => link.window.isOpen && link.freeWindow(this.#nowMs) > 0;
+    const yields = turns.hasServedTopics && hasFreeWindow() && remoteDemand.isAwaited(link.name);
+    if (hasFreeWindow()) turns.hasServedTopics = false;
     const bindings: TopicBinding[] = [];
     for (let left = examinedPerTurnMax; left > 0; left--) {
       const position = nextPositionOf(sources, turns, keepsLogOrder);
@@ -179,7 +179,7 @@ export class ForwardReader {
       }
       const at = sourcesOfCopy(link, sources, position);
       const taking = at.filter((source) => this.#takes(link, source));
-      if (taking.length > 0 && (yields || !hasRoom())) return bindings;
+      if (taking.length > 0 && (yields || !hasFreeWindow())) return bindings;
       turns.steps++;
       if (taking.length > 0) {
         const overtaking = keepsLogOrder ? null : this.#findOvertaking(link, taking, sources);

@@ -1,6 +1,6 @@
 import type { ForwardedMessage } from '@lockstep/core';
 
-import { fitsDemand } from '../demand/demand-room.ts';
+import { fitsDemand } from '../demand/demand-memory.ts';
 import { Link } from '../link/link.ts';
 import type { LinkInput, LinkStore } from '../link/link-types.ts';
 import type { LinkAction } from '../link/messages.ts';
@@ -135,7 +135,7 @@ export class LinkRunner {
         const series = port.state.bound(name);
         return series === null || releasedSeries.has(series) ? null : series;
       },
-      received: (lane) => port.state.received(lane),
+      received: (key) => port.state.received(key),
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
       ...peerStore(port, links, name, (link) => this.#hostOf(link)),
       refusalFor: (message) => port.incoming.refusalOf(message),
@@ -145,13 +145,13 @@ export class LinkRunner {
           topics: topics.filter((topic) => links.get(name)!.filter.passes(topic)),
           numbers,
         })),
-      availableCredit: (all) => {
+      receiverCapacities: (all) => {
         if (all) creditWatch.open(name, this.#hostOf(name));
-        return creditWatch.availableFor(name, links.get(name)!.peer);
+        return creditWatch.receiverCapacities(name, links.get(name)!.peer);
       },
       countBinding: () => port.countBinding(name),
       canReroute: () => canReroute(port, demand, router, name),
-      hasRoomFor: (announcement) => {
+      hasMemoryFor: (announcement) => {
         const ofRoutes = demand.measure(name, announcement);
         const ofInterests = interests.measure(name, this.#hostOf(name), announcement);
         return fitsDemand(options.demandBytesMax, ofRoutes, ofInterests);

@@ -159,17 +159,17 @@ export function remoteCapacityFor(
     const broker = bareName(queue);
     const link = links.get(demand.findAnyRoute(hostOf(queue), broker)?.link ?? '');
     if (link === undefined) return [];
-    return [capacityOver(link.name, broker, link.window.isOpen ? link.windowAvailable(nowMs) : 0, false)];
+    return [capacityOver(link.name, broker, link.window.isOpen ? link.freeWindow(nowMs) : 0, false)];
   }
   const routes = demand.routesFor(queue).filter(({ route }) => !isDeclared || !isCollecting(route));
   const wanted = routes.map(({ link, broker, route }) => ({
-    ...capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
+    ...capacityOver(link, broker, links.get(link)?.capacityFor(route.destination, nowMs) ?? 0, false),
     ...(route.want?.selectors && { selectors: route.want.selectors }),
     ...(!isTaking(route) && { room: 0, isPaused: true }),
   }));
   const statics = [...links.values()]
     .filter((link) => link.isStatic(queue))
-    .map((link) => capacityOver(link.name, link.details.peer ?? '', link.windowAvailable(nowMs), true));
+    .map((link) => capacityOver(link.name, link.details.peer ?? '', link.freeWindow(nowMs), true));
   return [...wanted, ...statics];
 }
 

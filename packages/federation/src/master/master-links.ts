@@ -125,7 +125,7 @@ export class MasterLinks {
 
     // The links learn what local clients want and can take, so that their ticks announce it and grant credit.
     this.#exchange.updateLocalDemand();
-    for (const queue of port.localDemand.takeChangedCapacity()) creditWatch.markRoom(queue);
+    for (const queue of port.localDemand.takeChangedCapacity()) creditWatch.markCapacity(queue);
     for (const name of [...links.keys()]) this.#runner.step(name, { type: 'tick' });
 
     // A tick can close a link, which removes the routes over it.
@@ -134,7 +134,7 @@ export class MasterLinks {
     // A release proposes directly, and must not overtake proposals that wait.
     if (proposals.isEmpty) this.#releases.releaseRemoved();
 
-    // Topics use the room of the links now. The dispatcher gives the rest to queues in the broker's next `flush`.
+    // Topics use the windows of the links now. The dispatcher gives the rest to queues in the broker's next `flush`.
     this.#forwardTopics();
     this.#exchange.useNewCredit();
 

@@ -93,14 +93,14 @@ export class RemoteDemandPort implements RemoteDemandSource {
     const { demand, links, now } = this.#parts;
     const link = links.get(demand.findAnyRoute(hostOf(topic), broker)?.link ?? '');
     if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
-    return !link.lanes.hasRefusedLately(topic, broker) && hasRoom(link, wholeLink, now());
+    return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, now());
   }
 
-  hasCredit(queue: string, name: string): boolean {
+  hasCapacity(queue: string, name: string): boolean {
     const { demand, router, links, now } = this.#parts;
     const [link, nowMs] = [links.get(name), now()];
     if (link === undefined) return false;
-    if (!hasRoom(link, wholeLink, nowMs)) this.#block(name, wholeLink, queue);
+    if (!canTake(link, wholeLink, nowMs)) this.#block(name, wholeLink, queue);
     else if (router.hasCapacity(queue, link, nowMs)) return true;
     else if (link.passes(queue, 0))
       for (const { link: via, route } of demand.routesFor(queue))
@@ -130,7 +130,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
       for (const [pattern, queues] of byPattern) {
         const isOver =
           link === undefined || (pattern !== wholeLink && this.#parts.demand.routesNamed(pattern).length === 0);
-        if (!isOver && hasRoom(link, pattern, this.#parts.now())) this.#resumeSome(name, queues);
+        if (!isOver && canTake(link, pattern, this.#parts.now())) this.#resumeSome(name, queues);
         if (isOver || queues.size === 0) byPattern.delete(pattern);
       }
       if (byPattern.size === 0) this.#blocked.delete(name);
@@ -188,8 +188,6 @@ export class RemoteDemandPort implements RemoteDemandSource {
   }
 }
 
-function hasRoom(link: Link<ForwardedMessage>, pattern: string, nowMs: number): boolean {
-  return (
-    link.window.isOpen && (pattern === wholeLink ? link.windowAvailable(nowMs) : link.availableFor(pattern, nowMs)) > 0
-  );
+function canTake(link: Link<ForwardedMessage>, pattern: string, nowMs: number): boolean {
+  return link.window.isOpen && (pattern === wholeLink ? link.freeWindow(nowMs) : link.capacityFor(pattern, nowMs)) > 0;
 }

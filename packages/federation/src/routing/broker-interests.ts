@@ -1,6 +1,6 @@
 import type { RemoteInterest } from '@lockstep/core';
 
-import { interestBytesOf } from '../demand/demand-room.ts';
+import { interestBytesOf } from '../demand/demand-memory.ts';
 
 /** The interests of one broker in one virtual host, as they will be once the log has all changes of this master. */
 export class BrokerInterests {

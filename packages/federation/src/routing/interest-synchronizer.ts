@@ -2,8 +2,8 @@ import { compareStamps, keyInHost } from '@lockstep/core';
 import type { InterestChange, InterestGroup, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf, isNamedTopic } from '@lockstep/kernel';
 
-import { interestBytesOf } from '../demand/demand-room.ts';
-import type { DemandUsage } from '../demand/demand-room.ts';
+import { interestBytesOf } from '../demand/demand-memory.ts';
+import type { DemandUsage } from '../demand/demand-memory.ts';
 import type { FoundRoute } from '../demand/best-routes.ts';
 import { isPresence, presenceIn, toStoredRoute } from '../demand/demand-route.ts';
 import type { DemandAnnouncement, DemandRoute } from '../demand/demand-route.ts';

@@ -4,7 +4,11 @@ import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 import { isPresence, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
-/** The state of a link that routing depends on. */
+/**
+ * The state of a link that routing depends on. A link's *capacity* for a destination is the number of messages that it
+ * can take now, like that of a consumer. It is the smaller of its credit (`LinkCredit`) and its free window
+ * (`SendWindow`).
+ */
 export interface LinkCapacity {
   readonly name: string;
   /** The broker at the remote end. */
@@ -12,15 +16,15 @@ export interface LinkCapacity {
   /** Whether the link is up, and its series is open. */
   readonly isSending: boolean;
   readonly filter: LinkFilter;
-  /** Messages of that destination or pattern that the link can take now. */
-  availableFor(destination: string, nowMs: number): number;
+  /** Messages of that destination or pattern that the link can take now: its credit, as far as the window is free. */
+  capacityFor(destination: string, nowMs: number): number;
   /**
    * Messages of that destination or pattern that this broker may accept in order to pass them on over the link.
    * `backlog`: messages that wait here because the line is busy; null: none do.
    */
-  creditFor(destination: string, backlog: number | null): number;
+  forwardableFor(destination: string, backlog: number | null): number;
   /** Messages that the link can take now, regardless of the credit for their destinations. */
-  windowAvailable(nowMs: number): number;
+  freeWindow(nowMs: number): number;
   /** Whether the link takes messages of that queue without demand. */
   isStatic(queue: string): boolean;
   /** Whether the remote broker has refused a message of that queue within the last minute. */
@@ -72,12 +76,12 @@ export class MessageRouter {
   routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): ChosenLinkCredit | number | null {
     const { destination, bytes, path, selects } = message;
     if (!link.passes(destination, bytes)) return null;
-    let best: { readonly creditKey: string; readonly hops: number; readonly room: number } | null = null;
+    let best: { readonly creditKey: string; readonly hops: number; readonly capacity: number } | null = null;
     for (const { link: name, route } of this.#demand.routesFor(destination)) {
       if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
-      const [hops, room] = [route.path.length, link.availableFor(route.destination, nowMs)];
-      if (room > 0 && (best === null || hops < best.hops || (hops === best.hops && room > best.room)))
-        best = { creditKey: route.destination, hops, room };
+      const [hops, capacity] = [route.path.length, link.capacityFor(route.destination, nowMs)];
+      if (capacity > 0 && (best === null || hops < best.hops || (hops === best.hops && capacity > best.capacity)))
+        best = { creditKey: route.destination, hops, capacity };
     }
     if (best !== null) {
       const allowedMs = this.earliestReturnMs(message, link.peer);
@@ -104,7 +108,7 @@ export class MessageRouter {
   /** Whether the link takes a message of that queue now, with credit or as a static link. */
   hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
     for (const { link: name, route } of this.#demand.routesFor(queue))
-      if (name === link.name && isTaking(route) && link.availableFor(route.destination, nowMs) > 0)
+      if (name === link.name && isTaking(route) && link.capacityFor(route.destination, nowMs) > 0)
         return link.passes(queue, 0);
     return this.#takesStatic(link, queue, 0, nowMs);
   }
@@ -121,19 +125,19 @@ export class MessageRouter {
   /**
    * How many messages that arrive from `from`, the remote broker of a link, could continue over other links because of
    * demand for `destination`. Together with the capacity of local consumers, this is the credit for that broker.
-   * `backlogAt`: see `LinkCapacity.creditFor`.
+   * `backlogAt`: see `LinkCapacity.forwardableFor`.
    */
   forwardableFor(destination: string, from: string, backlogAt: (link: string) => number | null = () => null): number {
-    let room = 0;
+    let forwardable = 0;
     const counted = new Set<string>();
     for (const { link: name, route } of this.#demand.routesNamed(destination)) {
       const link = this.#links.get(name);
       if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
       if (!isTaking(route) || !link.passes(destination, 0)) continue;
       counted.add(name);
-      room += link.creditFor(route.destination, backlogAt(name));
+      forwardable += link.forwardableFor(route.destination, backlogAt(name));
     }
-    return room;
+    return forwardable;
   }
 
   /**
@@ -147,7 +151,7 @@ export class MessageRouter {
   }
 
   #takesStatic(link: LinkCapacity, queue: string, bytes: number, nowMs: number): boolean {
-    if (!link.isStatic(queue) || link.windowAvailable(nowMs) <= 0 || !link.passes(queue, bytes)) return false;
+    if (!link.isStatic(queue) || link.freeWindow(nowMs) <= 0 || !link.passes(queue, bytes)) return false;
     // After a refusal, the remote queue was full. If it has consumers, the link sends only for their credit, which
     // tells when the queue has room again.
     return !link.hasRefusedLately(queue) || !this.#hasDemand(queue, link.name);

@@ -174,7 +174,7 @@ export class BridgeBench {
       if (demand.routesFor(queue).length === 0) continue;
       for (const stored of messages.values()) {
         const { bound, mail } = stored;
-        if (bound || link.windowAvailable(nowMs) === 0 || !link.passes(queue, sizeOf(mail))) continue;
+        if (bound || link.freeWindow(nowMs) === 0 || !link.passes(queue, sizeOf(mail))) continue;
         state.bind(stored);
       }
     }

@@ -1,4 +1,4 @@
-import { BoundSeries, ReceivedSeries, seriesLane } from '@lockstep/core';
+import { BoundSeries, ReceivedSeries, receivedSeriesKey } from '@lockstep/core';
 import type { LinkCommand, ReleasedMessages, SeriesId } from '@lockstep/core';
 
 /** A message in the tests of single links and bridges. */
@@ -49,7 +49,7 @@ export class BenchStore {
     const copy = Object.assign(new BenchStore(this.broker), { incarnation, position });
     copy.queues = structuredClone(this.queues);
     copy.series = series && BoundSeries.restore(series.id, series.peer, series.settled, [...series.items()]);
-    for (const [lane, { progress }] of this.received) copy.received.set(lane, new ReceivedSeries(progress));
+    for (const [key, { progress }] of this.received) copy.received.set(key, new ReceivedSeries(progress));
     return copy;
   }
 
@@ -117,8 +117,8 @@ export class BenchStore {
   }
 
   #findReceived(id: SeriesId): ReceivedSeries {
-    const known = this.received.get(seriesLane(id)) ?? ReceivedSeries.begin(id);
-    this.received.set(seriesLane(id), known);
+    const known = this.received.get(receivedSeriesKey(id)) ?? ReceivedSeries.begin(id);
+    this.received.set(receivedSeriesKey(id), known);
     return known;
   }
 }

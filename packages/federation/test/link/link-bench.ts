@@ -50,19 +50,19 @@ export class Side {
         latestIncarnation: () => state.series?.peer.incarnation ?? 0,
         refusalFor: () => this.refuses,
         sharedRefusals: () => [],
-        availableCredit: () => [
+        receiverCapacities: () => [
           {
             creditKey: '/queue/q',
             freeCapacity: this.free(),
             totalCapacity: this.room,
             forwardable: 0,
             arriving: 0,
-            queueSpace: Infinity,
+            queueRoom: Infinity,
           },
         ],
         countBinding: () => 0,
         canReroute: () => false,
-        hasRoomFor: () => true,
+        hasMemoryFor: () => true,
         receiverOf: ({ broker, incarnation }) => ({ broker, incarnation }),
         isTwin: () => this.isTwin,
       },

@@ -25,7 +25,7 @@ function flow(settledInATurn: number, turns: number): { readonly settled: number
       totalCapacity: whole,
       forwardable: 0,
       arriving: coming,
-      queueSpace: Infinity,
+      queueRoom: Infinity,
     });
     if (limit !== null) after(turn + way, () => credit.grant(creditKey, limit));
     for (let left = credit.availableFor(creditKey); left > 0; left--) {

@@ -96,7 +96,7 @@ function localStore(broker: Broker, link: string, host: string): LocalStore {
     bound: () => broker.master?.links?.state.bound(link) ?? null,
     countFree: (queue) => {
       const capacity = broker.master?.links?.localDemand.capacityFor(inHost(host, queue));
-      return capacity === undefined ? 0 : capacity.queueSpace - capacity.arriving;
+      return capacity === undefined ? 0 : capacity.queueRoom - capacity.arriving;
     },
     refusalOf: (destination, size) =>
       broker.master?.links?.incoming.findLimit({ destination: inHost(host, destination), size }) ?? null,

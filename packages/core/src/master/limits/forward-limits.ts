@@ -154,11 +154,11 @@ export class ForwardLimits {
     // A refusal helps only if links will take the waiting messages and so make room. If the queue is idle although a
     // link has credit, that link has passed over the messages, and the queue would stay full.
     const isIdle = arriving.messages === 0 && !consumers.isDispatching(queue);
-    return remote.length > 0 && !(isIdle && remote.some(({ link }) => links.hasCredit(queue, link)));
+    return remote.length > 0 && !(isIdle && remote.some(({ link }) => links.hasCapacity(queue, link)));
   }
 
   /** Counts the messages that `refusesQueued` would let pass. More credit would only cause refusals and pauses. */
-  countTransitSpace(queue: string): number {
+  countTransitRoom(queue: string): number {
     if (!this.#options.hasQueueLimits()) return Infinity;
     const policy = this.#options.policyOf(queue);
     if (!removesOldest(policy)) return Infinity;

@@ -1,6 +1,6 @@
 import type { ReceivedTransfer } from '../../links/link-port.ts';
 import type { RefusedNumber, SharedRefusal } from '../../links/received-series.ts';
-import { compareSeries, seriesLane } from '../../links/series-id.ts';
+import { compareSeries, receivedSeriesKey } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
@@ -36,7 +36,7 @@ function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly s
  * retry 7 has `settled` 6, and passes.
  */
 export class ClosedLanes {
-  /** By sender and link, which `seriesLane` joins into one key. */
+  /** By sender and link, which `receivedSeriesKey` joins into one key. */
   readonly #bySender = new Map<string, SeriesLanes>();
 
   /** Whether the transfer must be refused, even if there is room for it. */
@@ -55,7 +55,7 @@ export class ClosedLanes {
 
   /** See `IncomingPort.sharedRefusals`. */
   listShared(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
-    const lanes = this.#bySender.get(seriesLane(series));
+    const lanes = this.#bySender.get(receivedSeriesKey(series));
     if (lanes === undefined || compareSeries(lanes.id, series) !== 0) return [];
     const numbersByLane = new Map<string, number[]>();
     for (const { number } of refused)
@@ -84,7 +84,7 @@ export class ClosedLanes {
     }
     if (shared.length > 0) closeShared(lanes, shared, number);
     forgetSettled(lanes, settled);
-    if (refused.size === 0 && lanes.shared.size === 0) this.#bySender.delete(seriesLane(series));
+    if (refused.size === 0 && lanes.shared.size === 0) this.#bySender.delete(receivedSeriesKey(series));
   }
 
   #add(id: SeriesId): SeriesLanes {
@@ -95,16 +95,16 @@ export class ClosedLanes {
       sharedByTopic: new DestinationIndex(),
       sharedByNumber: new Map(),
     };
-    this.#bySender.set(seriesLane(id), lanes);
+    this.#bySender.set(receivedSeriesKey(id), lanes);
     return lanes;
   }
 
   /** A new series begins with the oldest messages, so all its lanes are open. */
   #find(series: SeriesId): SeriesLanes | undefined {
     if (this.#bySender.size === 0) return undefined;
-    const known = this.#bySender.get(seriesLane(series));
+    const known = this.#bySender.get(receivedSeriesKey(series));
     if (known === undefined || compareSeries(known.id, series) === 0) return known;
-    this.#bySender.delete(seriesLane(series));
+    this.#bySender.delete(receivedSeriesKey(series));
     return undefined;
   }
 }

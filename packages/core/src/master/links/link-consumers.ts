@@ -22,7 +22,7 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import { linkSelectorPrefix } from '../dispatch/dispatcher.ts';
 
-/** For demand at a distance. It is lower than every client's priority, so that local consumers with room come first. */
+/** For demand at a distance. It is lower than every client's priority, so local consumers with capacity come first. */
 const lowestPriority = -1_000_000_000;
 /** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
 const exclusivePriority = Number.MAX_SAFE_INTEGER;
@@ -48,21 +48,21 @@ export interface LinkConsumersPorts {
   readonly timers: Timers;
 }
 
-/** A window whose capacity is that of the links. */
-class LinkWindow extends PrefetchWindow {
-  readonly #hasRoom: () => boolean;
+/** The prefetch window of a link's consumer. It counts nothing itself, and asks the link for its capacity. */
+class LinkPrefetchWindow extends PrefetchWindow {
+  readonly #hasLinkCapacity: () => boolean;
 
-  constructor(hasRoom: () => boolean) {
+  constructor(hasLinkCapacity: () => boolean) {
     super(Infinity, Infinity);
-    this.#hasRoom = hasRoom;
+    this.#hasLinkCapacity = hasLinkCapacity;
   }
 
   override get hasCapacity(): boolean {
-    return this.#hasRoom();
+    return this.#hasLinkCapacity();
   }
 
   override admits(): boolean {
-    return this.#hasRoom();
+    return this.#hasLinkCapacity();
   }
 }
 
@@ -202,7 +202,7 @@ export class LinkConsumers implements ConsumerNode {
 
   #add(queue: string, remote: RemoteConsumer): void {
     const key = ++this.#lastKey;
-    const window = new LinkWindow(() => this.#remoteDemand.hasCredit(queue, remote.link));
+    const window = new LinkPrefetchWindow(() => this.#remoteDemand.hasCapacity(queue, remote.link));
     // The prefetch values are placeholders, because `window` replaces the window that they would describe.
     const request = {
       consumer: key,

@@ -43,19 +43,19 @@ export class LocalCapacityTracker {
   }
 
   /**
-   * Adds two limits of the queue's policy to the room in the consumers' windows. `queueSpace` is the room in a queue
-   * that keeps new messages out when it is full. `transitSpace` is the room in a queue that would drop its oldest
+   * Adds two limits of the queue's policy to the capacity of the consumers. `queueRoom` is the room in a queue
+   * that keeps new messages out when it is full. `transitRoom` is the room in a queue that would drop its oldest
    * messages instead, for messages that only pass through to a further broker. A pattern has neither limit.
    */
   capacityFor(destination: string): LocalCapacity {
     const { limits, state } = this.#context;
-    const queueSpace = hasWildcard(destination) ? Infinity : limits.queues.countFree(destination);
+    const queueRoom = hasWildcard(destination) ? Infinity : limits.queues.countFree(destination);
     const isPaused = state.queues.get(destination)?.paused === true;
-    const transitSpace = hasWildcard(destination) ? Infinity : limits.forwards.countTransitSpace(destination);
-    return { ...this.#capacityOfConsumers(destination), queueSpace: isPaused ? 0 : queueSpace, transitSpace };
+    const transitRoom = hasWildcard(destination) ? Infinity : limits.forwards.countTransitRoom(destination);
+    return { ...this.#capacityOfConsumers(destination), queueRoom: isPaused ? 0 : queueRoom, transitRoom };
   }
 
-  #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueSpace' | 'transitSpace'> {
+  #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueRoom' | 'transitRoom'> {
     const arriving = this.#arriving.countFor(destination);
     if (!hasWildcard(destination)) {
       const found = this.#context.state.queues.get(destination);
@@ -68,7 +68,7 @@ export class LocalCapacityTracker {
         waiting -= window.messages;
         if (dispatch.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
-        // Several queues can share a window. When a shared window gets room again, it wakes only the consumers that
+        // Several queues can share a window. When a shared window gets capacity again, it wakes only the consumers that
         // have called `admits` while the window was full.
         const hasCapacity = window.hasCapacity || window.admits();
         if (getsDeliveries && hasCapacity) freeCapacity += window.messagesMax - window.messages;

@@ -113,7 +113,7 @@ export class MasterDispatchPort implements DispatchPort {
   }
 
   /** `resumed`: the queues whose links have credit again. True: there is more work, so another turn must follow. */
-  handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
+  handleNewCapacity(resumed: readonly QueueOnLink[]): boolean {
     // `applyChanges` runs only before a dispatch, and a master that has no answer from a majority does not dispatch. So
     // the consumers are updated here too.
     const hasUpdates = this.#toUpdate.size > 0 || this.#searches.length > 0;

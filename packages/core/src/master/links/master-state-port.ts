@@ -29,11 +29,11 @@ export class MasterStatePort implements LinkStatePort {
   }
 
   /**
-   * How far this broker has got in a series that it receives. `lane` is here the key of a sender and its link
-   * (`seriesLane`).
+   * How far this broker has got in a series that it receives. `key` names the sender and its link
+   * (`receivedSeriesKey`).
    */
-  received(lane: string): SeriesProgress | undefined {
-    return this.#state.links.received.get(lane)?.progress;
+  received(key: string): SeriesProgress | undefined {
+    return this.#state.links.received.get(key)?.progress;
   }
 
   receivedSeries(): Iterable<SeriesProgress> {

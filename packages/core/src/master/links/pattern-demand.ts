@@ -109,8 +109,8 @@ export class PatternDemand {
   }
 
   /**
-   * Counts the queue's messages that consumers hold or will get. If messages wait although a consumer has room in its
-   * window, that consumer has passed over them, and they do not count.
+   * Counts the queue's messages that consumers hold or will get. If messages wait although a consumer has
+   * capacity, that consumer has passed over them, and they do not count.
    */
   #countDeliverable(name: string): number {
     const { state, dispatcher } = this.#context;

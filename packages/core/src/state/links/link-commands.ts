@@ -14,7 +14,7 @@ import { setFounding } from '../../links/founding.ts';
 import { seriesWithoutHost } from '../../links/hosted-ids.ts';
 import { ReceivedSeries } from '../../links/received-series.ts';
 import type { TransferRefusal } from '../../links/received-series.ts';
-import { compareSeries, isRemovalSeries, seriesLane } from '../../links/series-id.ts';
+import { compareSeries, isRemovalSeries, receivedSeriesKey } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
 import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
@@ -141,7 +141,7 @@ export class LinkCommands {
     }
     const self = this.#links.self.broker || this.recovery.broker;
     const mine = routing.to.find(([broker]) => broker === self);
-    const route = `${seriesLane(series)} ${routing.path.join()}`;
+    const route = `${receivedSeriesKey(series)} ${routing.path.join()}`;
     const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], route);
     const forward = routing.to.length === 1 && mine !== undefined ? null : this.#relay(part, routing, self);
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
@@ -213,18 +213,21 @@ export class LinkCommands {
    */
   #adoptProgress(id: SeriesId): void {
     const { received, separatesHosts } = this.#links;
-    const own = received.get(seriesLane(id))?.progress.id;
+    const own = received.get(receivedSeriesKey(id))?.progress.id;
     if (!separatesHosts || (own !== undefined && compareSeries(own, id) >= 0)) return;
-    const lane = seriesLane(seriesWithoutHost(id));
+    const key = receivedSeriesKey(seriesWithoutHost(id));
     // The order of the map differs between replicas, so sorting makes all of them choose the same series.
     const [latest] = Array.from(received.values(), ({ progress }) => progress)
-      .filter((one) => compareSeries(one.id, id) === 0 && seriesLane(seriesWithoutHost(one.id)) === lane)
-      .sort((one, other) => other.received - one.received || (seriesLane(one.id) < seriesLane(other.id) ? -1 : 1));
+      .filter((one) => compareSeries(one.id, id) === 0 && receivedSeriesKey(seriesWithoutHost(one.id)) === key)
+      .sort(
+        (one, other) =>
+          other.received - one.received || (receivedSeriesKey(one.id) < receivedSeriesKey(other.id) ? -1 : 1),
+      );
     if (latest !== undefined) this.#links.addReceived(new ReceivedSeries({ ...latest, id, ended: true }));
   }
 
   #findReceived(id: SeriesId): ReceivedSeries {
-    const known = this.#links.received.get(seriesLane(id));
+    const known = this.#links.received.get(receivedSeriesKey(id));
     if (known !== undefined) return known;
     const received = ReceivedSeries.begin(id);
     this.#links.addReceived(received);

@@ -18,7 +18,7 @@ import type { InterestChange } from '../../links/link-command.ts';
 import type { ReceivedSeries } from '../../links/received-series.ts';
 import { RemoteInterests } from '../../links/remote-interests.ts';
 import { ReceivedNumbers } from '../../links/received-numbers.ts';
-import { isRemovalSeries, seriesLane } from '../../links/series-id.ts';
+import { isRemovalSeries, receivedSeriesKey } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { BoundMessageDetails } from '../../model/status.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
@@ -114,7 +114,7 @@ export class ReplicatedLinkState {
   #origin = '';
   /** By link. */
   readonly bound: Map<string, BoundLink> = new Map();
-  /** By `seriesLane`. */
+  /** By `receivedSeriesKey`. */
   readonly received: Map<string, ReceivedSeries> = new Map();
   /** By origin and virtual host. */
   readonly seen: Map<string, ReceivedNumbers> = new Map();
@@ -283,7 +283,7 @@ export class ReplicatedLinkState {
   }
 
   addReceived(series: ReceivedSeries): void {
-    this.received.set(seriesLane(series.progress.id), series);
+    this.received.set(receivedSeriesKey(series.progress.id), series);
   }
 
   /**
