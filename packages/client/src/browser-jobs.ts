@@ -2,7 +2,8 @@
 import { JobClient } from './jobs/job-client.ts';
 import { runtimeForPage } from './runtime/browser-runtime.ts';
 import { openWithTracing } from './tracing/traced-client.ts';
-import type { ConnectOptions, StompClient } from './api.ts';
+import type { ConnectOptions } from './api/connecting.ts';
+import type { StompClient } from './api/stomp-client.ts';
 
 export { levelOfUser } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';

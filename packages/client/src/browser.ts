@@ -3,7 +3,9 @@ import { StompClientError } from './connection/client-error.ts';
 import { FailoverClient } from './failover-client.ts';
 import { messageOfError } from './outgoing-message.ts';
 import { runtimeForPage } from './runtime/browser-runtime.ts';
-import type { ConnectOptions, StompClient, WorkOptions } from './api.ts';
+import type { ConnectOptions } from './api/connecting.ts';
+import type { StompClient } from './api/stomp-client.ts';
+import type { WorkOptions } from './api/workers.ts';
 import type { JobAttempt, JobHandler } from './client-workers.ts';
 import type { JobRunner } from './job-worker.ts';
 

@@ -1,17 +1,8 @@
 import { StompClientError } from './connection/client-error.ts';
-import type {
-  ClientTlsOptions,
-  ConnectOptions,
-  NackOptions,
-  PullOptions,
-  ReadOptions,
-  RequestOptions,
-  RespondOptions,
-  SendAllOptions,
-  SendOptions,
-  SubscribeOptions,
-  WorkOptions,
-} from './api.ts';
+import type { ClientTlsOptions, ConnectOptions } from './api/connecting.ts';
+import type { NackOptions, PullOptions, ReadOptions, SubscribeOptions } from './api/receiving.ts';
+import type { RequestOptions, SendAllOptions, SendOptions } from './api/sending.ts';
+import type { RespondOptions, WorkOptions } from './api/workers.ts';
 
 /**
  * The type of the options of each call. The client checks options at run time, because programs in JavaScript have no

@@ -5,7 +5,7 @@ import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { isDurable } from './topic-gaps.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
-import type { StreamPlace, SubscribeOptions } from './api.ts';
+import type { StreamPlace, SubscribeOptions } from './api/receiving.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';

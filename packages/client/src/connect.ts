@@ -1,5 +1,6 @@
 import { checkConnectOptions } from './check-arguments.ts';
-import type { ConnectOptions, StompClient } from './api.ts';
+import type { ConnectOptions } from './api/connecting.ts';
+import type { StompClient } from './api/stomp-client.ts';
 import { JobClient } from './jobs/job-client.ts';
 import { NodeRuntime } from './runtime/node-runtime.ts';
 import { openWithTracing } from './tracing/traced-client.ts';

@@ -1,5 +1,5 @@
 import { toHeaderList } from './outgoing-message.ts';
-import type { ConnectOptions } from './api.ts';
+import type { ConnectOptions } from './api/connecting.ts';
 import type { ClientConnectionOptions } from './connection/client-connection.ts';
 
 /** Time, chance and the network. */

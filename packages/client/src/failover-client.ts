@@ -20,7 +20,18 @@ import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
 import { TokenRenewal, withTokenCheck } from './token-renewal.ts';
 import { PendingTransaction, staleMessageError } from './transaction.ts';
-import type * as api from './api.ts';
+import type { CloseOptions, ConnectOptions } from './api/connecting.ts';
+import type { JobCalls } from './api/jobs.ts';
+import type {
+  ClientSubscription,
+  PullOptions,
+  ReadOptions,
+  ReceivedMessage,
+  SubscribeOptions,
+} from './api/receiving.ts';
+import type { MessageContent, RequestOptions, SendAllOptions, SendOptions } from './api/sending.ts';
+import type { ClientTransaction, QueueCounts, StompClient } from './api/stomp-client.ts';
+import type { ClientWorker, Job, MessageHandler, RespondOptions, WorkOptions } from './api/workers.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientWorkersPorts, JobHandler } from './client-workers.ts';
@@ -43,10 +54,10 @@ const REPLY_SOURCE = { id: REPLIES, isReader: false };
  * A STOMP client that reconnects: see `StompClient`. This class has the code that every web page loads, and `JobClient`
  * adds the calls for jobs and schedules.
  */
-export abstract class FailoverClient implements Omit<api.StompClient, keyof api.JobCalls>, MessageSettler {
+export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls>, MessageSettler {
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
-  readonly #options: api.ConnectOptions;
+  readonly #options: ConnectOptions;
   readonly #getToken: ReturnType<typeof withTokenCheck> | null;
   readonly #runtime: ClientRuntime;
   readonly #connector: BrokerConnector;
@@ -70,7 +81,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   /** Why the client has closed; null after `close`. */
   #closeCause: StompClientError | null = null;
 
-  constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
+  constructor(uri: string, options: ConnectOptions, runtime: ClientRuntime) {
     const parsed = parseBrokerUri(uri);
     const { passcode } = options;
     this.#options = options;
@@ -104,7 +115,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     });
   }
 
-  abstract runOf(job: IncomingMessage): Pick<api.Job, 'signal' | 'progress'>;
+  abstract runOf(job: IncomingMessage): Pick<Job, 'signal' | 'progress'>;
   protected abstract attemptOf(...given: Parameters<AttemptOf>): ReturnType<AttemptOf>;
   /** Called when `isConnected` has changed, before any frame is repeated, and when `close` waits no longer for jobs. */
   protected abstract noteChange(isClosing: boolean): void;
@@ -133,15 +144,11 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
 
   send(
     destination: string,
-    body: api.MessageContent | object,
-    options: api.SendOptions & { readonly key: string },
+    body: MessageContent | object,
+    options: SendOptions & { readonly key: string },
   ): Promise<'stored' | 'kept'>;
-  send(destination: string, body: api.MessageContent | object, options?: api.SendOptions): Promise<void>;
-  send(
-    destination: string,
-    body: api.MessageContent | object,
-    options: api.SendOptions = NO_OPTIONS,
-  ): Promise<unknown> {
+  send(destination: string, body: MessageContent | object, options?: SendOptions): Promise<void>;
+  send(destination: string, body: MessageContent | object, options: SendOptions = NO_OPTIONS): Promise<unknown> {
     // Not `async`, which would cost each message two more promises.
     let frame: OutgoingFrame;
     try {
@@ -168,66 +175,63 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
 
   sendAll(
     destination: string,
-    messages: Parameters<api.StompClient['sendAll']>[1],
-    options: api.SendAllOptions = {},
+    messages: Parameters<StompClient['sendAll']>[1],
+    options: SendAllOptions = {},
   ): Promise<number> {
     return sendAll((body, each) => this.send(destination, body, each), messages, options);
   }
 
-  async subscribe<Data>(
-    destination: string,
-    options: api.SubscribeOptions = {},
-  ): Promise<api.ClientSubscription<Data>> {
+  async subscribe<Data>(destination: string, options: SubscribeOptions = {}): Promise<ClientSubscription<Data>> {
     checkOptions('subscribe', options);
     const ack = options.ack ?? 'client-individual';
-    return (await this.#subscribe('subscribe', destination, options, ack)) as api.ClientSubscription<Data>;
+    return (await this.#subscribe('subscribe', destination, options, ack)) as ClientSubscription<Data>;
   }
 
-  pull<Data>(destination: string, options: api.PullOptions = {}): Promise<api.ReceivedMessage<Data> | null> {
+  pull<Data>(destination: string, options: PullOptions = {}): Promise<ReceivedMessage<Data> | null> {
     const message = pullMessage(options, this.broker, this.#runtime.clock, (given) =>
       this.#subscribe('pull', destination, given, 'client-individual'),
     );
-    return message as Promise<api.ReceivedMessage<Data> | null>;
+    return message as Promise<ReceivedMessage<Data> | null>;
   }
 
-  async read<Data>(destination: string, options: api.ReadOptions = {}): Promise<api.ClientSubscription<Data>> {
+  async read<Data>(destination: string, options: ReadOptions = {}): Promise<ClientSubscription<Data>> {
     checkOptions('read', options);
     // A broker without streams would ignore the offset, and remove the messages from a queue.
     if (!this.broker.hasStreams) throw this.broker.lacks('read', 'read a stream', 'Use subscribe.');
     const reading = { ...options, from: options.from ?? 'next' };
-    return (await this.#subscribe('read', destination, reading, 'subscription')) as api.ClientSubscription<Data>;
+    return (await this.#subscribe('read', destination, reading, 'subscription')) as ClientSubscription<Data>;
   }
 
   work<Data>(
     destination: string,
-    handler: (job: api.Job<Data>) => unknown,
-    options: api.WorkOptions<Data> = {},
-  ): Promise<api.ClientWorker> {
-    return this.#workers.work(destination, handler as JobHandler, options as api.WorkOptions, this.broker);
+    handler: (job: Job<Data>) => unknown,
+    options: WorkOptions<Data> = {},
+  ): Promise<ClientWorker> {
+    return this.#workers.work(destination, handler as JobHandler, options as WorkOptions, this.broker);
   }
 
   respond<Data>(
     destination: string,
-    handler: api.MessageHandler<Data>,
-    options: api.RespondOptions<Data> = {},
-  ): Promise<api.ClientWorker> {
-    return this.#workers.respond(destination, handler as api.MessageHandler, options as api.RespondOptions);
+    handler: MessageHandler<Data>,
+    options: RespondOptions<Data> = {},
+  ): Promise<ClientWorker> {
+    return this.#workers.respond(destination, handler as MessageHandler, options as RespondOptions);
   }
 
   request<Reply>(
     destination: string,
-    body: api.MessageContent | object,
-    options: api.RequestOptions = {},
-  ): Promise<api.ReceivedMessage<Reply>> {
+    body: MessageContent | object,
+    options: RequestOptions = {},
+  ): Promise<ReceivedMessage<Reply>> {
     const reply = this.#openRequests.request(this.#nextId(this.#id), destination, body, options, this.broker);
-    return reply as Promise<api.ReceivedMessage<Reply>>;
+    return reply as Promise<ReceivedMessage<Reply>>;
   }
 
-  async hasKey(queue: string, key: string, options: Pick<api.SendOptions, 'signal'> = {}): Promise<boolean> {
+  async hasKey(queue: string, key: string, options: Pick<SendOptions, 'signal'> = {}): Promise<boolean> {
     return (await this.requestKey('hasKey', queue, key, options)) === 'present';
   }
 
-  async removeKey(queue: string, key: string, options: Pick<api.SendOptions, 'signal'> = {}): Promise<boolean> {
+  async removeKey(queue: string, key: string, options: Pick<SendOptions, 'signal'> = {}): Promise<boolean> {
     return (await this.requestKey('removeKey', queue, key, options)) === 'removed';
   }
 
@@ -235,7 +239,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     call: 'hasKey' | 'removeKey',
     queue: string,
     key: string,
-    options: Pick<api.SendOptions, 'signal'>,
+    options: Pick<SendOptions, 'signal'>,
   ): Promise<KeyReceipt['result']> {
     checkDestination(call, queue);
     checkKnownOptions(call, options, { signal: true });
@@ -245,18 +249,18 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return result;
   }
 
-  counts(queue: string, options: api.RequestOptions = {}): Promise<api.QueueCounts> {
+  counts(queue: string, options: RequestOptions = {}): Promise<QueueCounts> {
     return readCounts(this, queue, options);
   }
 
-  begin(): api.ClientTransaction {
+  begin(): ClientTransaction {
     return new PendingTransaction({
       frameFor: (destination, body, options) => this.#messageFrame(destination, body, options),
       commit: (steps) => this.commit(steps),
     });
   }
 
-  async close(options?: api.CloseOptions): Promise<void> {
+  async close(options?: CloseOptions): Promise<void> {
     const stopping = this.#workers.stopAll(options?.timeoutMs ?? closeTimeoutMsMax);
     if (stopping !== null) await stopping;
     this.noteChange(true);
@@ -303,7 +307,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   #subscribe(
     call: string,
     destination: string,
-    options: api.SubscribeOptions,
+    options: SubscribeOptions,
     ack: AcknowledgedBy,
   ): Promise<MessageStream> {
     return this.#subscriptions.add(call, this.#nextId('sub'), destination, options, ack);
@@ -416,7 +420,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     if (this.#connection !== null && stream === message.source) stream.markSettled(message);
   }
 
-  #messageFrame(destination: string, body: unknown, options: api.SendOptions): OutgoingFrame {
+  #messageFrame(destination: string, body: unknown, options: SendOptions): OutgoingFrame {
     return messageFrame(destination, body, options, this.#nextId(this.#id), this.broker);
   }
 

@@ -5,7 +5,8 @@ import { isTopicAddress } from './topic-gaps.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
-import type { Job, NackOptions, StreamPlace } from './api.ts';
+import type { NackOptions, StreamPlace } from './api/receiving.ts';
+import type { Job } from './api/workers.ts';
 
 /** Acknowledges messages over the connection that delivered them. */
 export interface MessageSettler {

@@ -9,34 +9,25 @@ export { levelOfUser } from '@lockstep/stomp-server/codec';
 export type { ErrorCode } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';
 export type { StompClientErrorCode } from './connection/client-error.ts';
+export type { ClientTlsOptions, CloseOptions, ConnectOptions } from './api/connecting.ts';
+export type { JobHandle, JobStatus, ScheduleOptions, SubmitOptions } from './api/jobs.ts';
 export type {
   ClientSubscription,
-  ClientTlsOptions,
-  ClientTransaction,
-  ClientWorker,
-  CloseOptions,
-  ConnectOptions,
-  HeaderValues,
-  Job,
-  JobHandle,
-  JobStatus,
-  KeyOptions,
-  MessageContent,
-  MessageHandler,
-  MessageToSend,
   NackOptions,
   PullOptions,
-  QueueCounts,
   ReadOptions,
   ReceivedMessage,
+  StreamPlace,
+  SubscribeOptions,
+} from './api/receiving.ts';
+export type {
+  HeaderValues,
+  KeyOptions,
+  MessageContent,
+  MessageToSend,
   RequestOptions,
-  RespondOptions,
-  ScheduleOptions,
   SendAllOptions,
   SendOptions,
-  StompClient,
-  StreamPlace,
-  SubmitOptions,
-  SubscribeOptions,
-  WorkOptions,
-} from './api.ts';
+} from './api/sending.ts';
+export type { ClientTransaction, QueueCounts, StompClient } from './api/stomp-client.ts';
+export type { ClientWorker, Job, MessageHandler, RespondOptions, WorkOptions } from './api/workers.ts';

@@ -1,6 +1,7 @@
 import { FORGET } from './incoming-message.ts';
 import { isTemporaryError, StompClientError } from './connection/client-error.ts';
-import type { ClientWorker, NackOptions } from './api.ts';
+import type { NackOptions } from './api/receiving.ts';
+import type { ClientWorker } from './api/workers.ts';
 import type { HandlerTurns } from './handler-turns.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 import type { MessageStream } from './message-stream.ts';

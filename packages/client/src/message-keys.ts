@@ -1,6 +1,6 @@
 import { describeValue } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
-import type { KeyOptions } from './api.ts';
+import type { KeyOptions } from './api/sending.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 

@@ -2,7 +2,7 @@ import { Backlog } from './backlog.ts';
 import { FORGET, RELEASE } from './incoming-message.ts';
 import { isTopicAddress } from './topic-gaps.ts';
 import type { StompClientError } from './connection/client-error.ts';
-import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
+import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api/receiving.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage, SourceSubscription } from './incoming-message.ts';

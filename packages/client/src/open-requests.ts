@@ -4,7 +4,8 @@ import { HandlerError, StompClientError, withAdvice } from './connection/client-
 import { REPEATED_REQUEST } from './incoming-message.ts';
 import { hasHeader, frameWithBody, toHeaderList } from './outgoing-message.ts';
 import { REPLY_ERROR } from './responder.ts';
-import type { ReceivedMessage, RequestOptions } from './api.ts';
+import type { ReceivedMessage } from './api/receiving.ts';
+import type { RequestOptions } from './api/sending.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ClientClock } from './connection/streams.ts';

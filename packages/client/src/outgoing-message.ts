@@ -3,7 +3,7 @@ import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 import { checkDestination, checkHeader, checkMs, describeValue } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { keyOptionHeaders } from './message-keys.ts';
-import type { HeaderValues, MessageContent, SendOptions } from './api.ts';
+import type { HeaderValues, MessageContent, SendOptions } from './api/sending.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 

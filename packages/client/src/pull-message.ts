@@ -1,7 +1,7 @@
 import { checkMs, checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { toHeaderList } from './outgoing-message.ts';
-import type { PullOptions, ReceivedMessage, SubscribeOptions } from './api.ts';
+import type { PullOptions, ReceivedMessage, SubscribeOptions } from './api/receiving.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock } from './connection/streams.ts';

@@ -1,6 +1,7 @@
 import { checkDestination, checkKnownOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
-import type { QueueCounts, RequestOptions, StompClient } from './api.ts';
+import type { RequestOptions } from './api/sending.ts';
+import type { QueueCounts, StompClient } from './api/stomp-client.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 
 // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`

@@ -1,6 +1,6 @@
 import { isTemporaryError } from './connection/client-error.ts';
 import { describeError, isContent, JSON_TYPE, messageOfError, NO_HEADERS, frameWithBody } from './outgoing-message.ts';
-import type { MessageHandler } from './api.ts';
+import type { MessageHandler } from './api/workers.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { IncomingMessage } from './incoming-message.ts';

@@ -2,7 +2,7 @@ import { checkNotAborted, onAbort } from './abort.ts';
 import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { isContent } from './outgoing-message.ts';
-import type { MessageContent, MessageToSend, SendAllOptions, SendOptions } from './api.ts';
+import type { MessageContent, MessageToSend, SendAllOptions, SendOptions } from './api/sending.ts';
 
 type WrappedBody = MessageToSend<MessageContent | object>;
 type SourceItem = MessageContent | WrappedBody;

@@ -1,6 +1,8 @@
 import { StompClientError } from './connection/client-error.ts';
 import { IncomingMessage } from './incoming-message.ts';
-import type { ClientTransaction, MessageContent, NackOptions, ReceivedMessage, SendOptions } from './api.ts';
+import type { NackOptions, ReceivedMessage } from './api/receiving.ts';
+import type { MessageContent, SendOptions } from './api/sending.ts';
+import type { ClientTransaction } from './api/stomp-client.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 
 /** An acknowledgement. Its frame depends on the connection that the transaction is committed over. */

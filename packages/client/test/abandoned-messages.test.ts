@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { ReceivedMessage } from '../src/api.ts';
+import type { ReceivedMessage } from '../src/api/receiving.ts';
 import { ClientBench, codeOf, LOCKSTEP } from './support.ts';
 
 for (const isSettled of [false, true])

@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { applyRecord, parseJobRecords, UNKNOWN_JOB } from '../src/jobs/job-records.ts';
-import type { JobStatus } from '../src/api.ts';
+import type { JobStatus } from '../src/api/jobs.ts';
 import type { JobRecord } from '../src/jobs/job-records.ts';
 
 const error = { message: 'broken' };

@@ -1,7 +1,7 @@
 /** When `job.signal` aborts, and what then becomes of the job. */
 import t from 'tap';
 
-import type { Job, WorkOptions } from '../src/api.ts';
+import type { Job, WorkOptions } from '../src/api/workers.ts';
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 
 /** A worker with one running job. */

@@ -2,7 +2,7 @@
 import t from 'tap';
 
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
-import type { Job } from '../src/api.ts';
+import type { Job } from '../src/api/workers.ts';
 import type { ScriptedBroker } from './support.ts';
 
 const [QUEUE, STREAM, ID] = ['/queue/a', '/queue/a.job-states', '0-a'];

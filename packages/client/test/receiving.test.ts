@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { ClientSubscription, ReceivedMessage, StreamPlace } from '../src/api.ts';
+import type { ClientSubscription, ReceivedMessage, StreamPlace } from '../src/api/receiving.ts';
 import type { FailoverClient } from '../src/failover-client.ts';
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 import type { ScriptedBroker } from './support.ts';

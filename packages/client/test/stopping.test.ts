@@ -1,7 +1,7 @@
 /** What the signal of a subscription does to the messages that the program has taken. */
 import t from 'tap';
 
-import type { ReceivedMessage, SubscribeOptions } from '../src/api.ts';
+import type { ReceivedMessage, SubscribeOptions } from '../src/api/receiving.ts';
 import { ClientBench, FAILOVER } from './support.ts';
 
 /** A subscription with five messages, of which the program has taken `count`. */

@@ -3,7 +3,7 @@ import { FrameParser, FrameWriter } from '@lockstep/stomp-server/codec';
 import type { ClientCommand, Frame, ServerCommand } from '@lockstep/stomp-server/codec';
 import { SimWorld } from '@lockstep/testkit';
 
-import type { ConnectOptions } from '../src/api.ts';
+import type { ConnectOptions } from '../src/api/connecting.ts';
 import type { StompClientError } from '../src/connection/client-error.ts';
 import { JobClient } from '../src/jobs/job-client.ts';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { ReceivedMessage } from '../src/api.ts';
+import type { ReceivedMessage } from '../src/api/receiving.ts';
 import { ClientBench, codeOf, FAILOVER } from './support.ts';
 
 t.test('a transaction is sent only when it is committed', async (t) => {

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { WorkOptions } from '../src/api.ts';
+import type { WorkOptions } from '../src/api/workers.ts';
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 import type { ScriptedBroker } from './support.ts';
 

@@ -6,7 +6,7 @@ import { earliestStartOf, isKeyedId } from './job-records.ts';
 import { batchCharactersMax } from './record-batches.ts';
 import { isLastingRefusal } from './state-stream.ts';
 import { subscriptionLimitOf } from './state-subscriptions.ts';
-import type { NackOptions } from '../api.ts';
+import type { NackOptions } from '../api/receiving.ts';
 import type { HandlerError } from '../connection/client-error.ts';
 import type { ClientTimer } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';

@@ -5,7 +5,7 @@ import { outcomeOfUnfinished } from '../job-worker.ts';
 import { messageOfError } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
 import { HandlerRun, RecordedRun } from './handler-run.ts';
-import type { WorkOptions } from '../api.ts';
+import type { WorkOptions } from '../api/workers.ts';
 import type { JobAttempt, JobHandler } from '../client-workers.ts';
 import type { ClientClock } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';

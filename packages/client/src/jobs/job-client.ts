@@ -15,7 +15,11 @@ import { isLastingRefusal, StateStream } from './state-stream.ts';
 import { StateSubscriptions } from './state-subscriptions.ts';
 import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
-import type * as api from '../api.ts';
+import type { CloseOptions, ConnectOptions } from '../api/connecting.ts';
+import type { JobHandle, ScheduleOptions, SubmitOptions } from '../api/jobs.ts';
+import type { HeaderValues, MessageContent } from '../api/sending.ts';
+import type { StompClient } from '../api/stomp-client.ts';
+import type { WorkOptions } from '../api/workers.ts';
 import type { JobAttempt, JobHandler } from '../client-workers.ts';
 import type { HeaderList, OutgoingFrame } from '../connection/client-connection.ts';
 import type { ClientRuntime } from '../connection-options.ts';
@@ -25,7 +29,7 @@ import type { ClientRequest } from '../request-queue.ts';
 import type { TransactionStep } from '../transaction.ts';
 import type { FoundHandle, HandlerRun } from './handler-run.ts';
 
-const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = {
+const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = {
   headers: true,
   delayMs: true,
   signal: true,
@@ -33,7 +37,7 @@ const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = {
   ifExists: true,
 };
 const UNSCHEDULE_OPTIONS = { destination: true, signal: true } as const;
-const SCHEDULE_OPTIONS: Record<keyof api.ScheduleOptions, true> = {
+const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, true> = {
   ...UNSCHEDULE_OPTIONS,
   body: true,
   cron: true,
@@ -51,7 +55,7 @@ const SINGLE_QUEUE = /^\/queue\/(?!.*::)[^,*>]+$/;
  * The whole client. It adds the handles and signals of jobs, and schedules, to `FailoverClient`. It also tests its
  * connection after the process was frozen (`WakeCheck`).
  */
-export class JobClient extends FailoverClient implements api.StompClient {
+export class JobClient extends FailoverClient implements StompClient {
   readonly #runtime: ClientRuntime;
   readonly #heartBeatMs: number;
   readonly #runs: HandlerRuns;
@@ -66,7 +70,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   /** A handler's own ACK or NACK may wait in a batch. The program's next request must not overtake it. */
   #hasBatchedSettlements = false;
 
-  constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
+  constructor(uri: string, options: ConnectOptions, runtime: ClientRuntime) {
     super(uri, options, runtime);
     this.#runtime = runtime;
     this.#heartBeatMs = toConnectionOptions(options, runtime).heartBeatMs;
@@ -78,9 +82,9 @@ export class JobClient extends FailoverClient implements api.StompClient {
 
   async submit<Result>(
     queue: string,
-    body: api.MessageContent | object,
-    options: api.SubmitOptions = {},
-  ): Promise<api.JobHandle<Result>> {
+    body: MessageContent | object,
+    options: SubmitOptions = {},
+  ): Promise<JobHandle<Result>> {
     this.#checkQueue('submit', queue);
     checkKnownOptions('submit', options, SUBMIT_OPTIONS);
     const given = toHeaderList(options.headers);
@@ -107,7 +111,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
    * Sends a job, and resolves to its id, or to the id of an earlier job that the queue keeps instead. `idAs`: the
    * header that makes the id a key of the message; null: the id is not a key.
    */
-  async #addJob(queue: string, body: unknown, options: api.SubmitOptions, idAs: string | null): Promise<string> {
+  async #addJob(queue: string, body: unknown, options: SubmitOptions, idAs: string | null): Promise<string> {
     const { signal, delayMs = 0 } = options;
     const random = (idAs === null ? '' : KEYED_MARK) + this.#runtime.createId();
     const frame = messageFrame(queue, body, options, random, this.broker);
@@ -153,14 +157,14 @@ export class JobClient extends FailoverClient implements api.StompClient {
     }
   }
 
-  job<Result>(queue: string, id: string): api.JobHandle<Result> {
+  job<Result>(queue: string, id: string): JobHandle<Result> {
     this.#checkQueue('job', queue);
     if (typeof id !== 'string')
       throw new StompClientError('misuse', `job: the id must be a string, not ${describeValue(id)}`);
     return this.#handleOf(queue, id);
   }
 
-  async schedule(name: string, options: api.ScheduleOptions): Promise<void> {
+  async schedule(name: string, options: ScheduleOptions): Promise<void> {
     checkKnownOptions('schedule', options, SCHEDULE_OPTIONS);
     const { body = '', cron, timeZone, periodMs } = options;
     if ((cron === undefined) === (periodMs === undefined) || (cron === undefined && timeZone !== undefined))
@@ -168,18 +172,18 @@ export class JobClient extends FailoverClient implements api.StompClient {
     if (periodMs !== undefined) checkMs('schedule', 'periodMs', periodMs, 1);
     const times = periodMs === undefined ? { AMQ_SCHEDULED_CRON: cron } : { AMQ_SCHEDULED_PERIOD: Math.ceil(periodMs) };
     const zone = timeZone === undefined ? {} : { 'lockstep-time-zone': timeZone };
-    const headers = [...toHeaderList({ ...times, ...zone } as api.HeaderValues), ...toHeaderList(options.headers)];
+    const headers = [...toHeaderList({ ...times, ...zone } as HeaderValues), ...toHeaderList(options.headers)];
     if (options.key !== undefined || options.ifExists !== undefined)
       headers.unshift(...keyOptionHeaders('schedule', options, this.broker));
     await this.#changeSchedule('schedule', name, options, body, headers);
   }
 
-  async unschedule(name: string, options: Pick<api.ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
+  async unschedule(name: string, options: Pick<ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
     checkKnownOptions('unschedule', options, UNSCHEDULE_OPTIONS);
     await this.#changeSchedule('unschedule', name, options, '', []);
   }
 
-  override async close(options?: api.CloseOptions): Promise<void> {
+  override async close(options?: CloseOptions): Promise<void> {
     // Programs bind `close` to events, so `options` can be any value, and unknown options are ignored.
     const timeoutMs = options?.timeoutMs ?? Infinity;
     if (timeoutMs !== Infinity) checkMs('close', 'timeoutMs', timeoutMs, 0);
@@ -210,7 +214,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     return commitWithRecords(steps, (all) => super.commit(all));
   }
 
-  protected attemptOf(handler: JobHandler, options: api.WorkOptions, report: JobRunner['report']): JobAttempt {
+  protected attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
     return this.#runs.attemptOf(handler, options, report);
   }
 
@@ -299,8 +303,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
   async #changeSchedule(
     call: 'schedule' | 'unschedule',
     name: string,
-    { destination, signal }: Pick<api.ScheduleOptions, 'destination' | 'signal'>,
-    body: api.MessageContent | object,
+    { destination, signal }: Pick<ScheduleOptions, 'destination' | 'signal'>,
+    body: MessageContent | object,
     headers: HeaderList,
   ): Promise<void> {
     if (typeof name !== 'string' || name === '')

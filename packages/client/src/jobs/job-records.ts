@@ -1,5 +1,5 @@
 /** The format of a job's states. Each message of a queue's state stream is a JSON array of records (ADR 0051). */
-import type { JobStatus } from '../api.ts';
+import type { JobStatus } from '../api/jobs.ts';
 
 export interface JobRecord extends Omit<JobStatus, 'state'> {
   readonly id: string;

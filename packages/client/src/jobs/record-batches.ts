@@ -1,4 +1,4 @@
-import type { ClientTransaction } from '../api.ts';
+import type { ClientTransaction } from '../api/stomp-client.ts';
 import type { ClientClock } from '../connection/streams.ts';
 
 /** The records for one message of a state stream, and the acknowledgements that take effect with it. */

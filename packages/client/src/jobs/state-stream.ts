@@ -2,7 +2,7 @@ import { StompClientError } from '../connection/client-error.ts';
 import { readOffset } from '../incoming-message.ts';
 import { JSON_TYPE, NO_HEADERS } from '../outgoing-message.ts';
 import { subscriptionLimitOf } from './state-subscriptions.ts';
-import type { ClientSubscription } from '../api.ts';
+import type { ClientSubscription } from '../api/receiving.ts';
 import type { BrokerAbilities } from '../broker-abilities.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
 import type { ReceivedFrame } from '../connection/client-parser.ts';

@@ -11,7 +11,8 @@ import {
   UNKNOWN_JOB,
 } from './job-records.ts';
 import { shareRuns } from './state-stream.ts';
-import type { JobStatus, ReceivedMessage } from '../api.ts';
+import type { JobStatus } from '../api/jobs.ts';
+import type { ReceivedMessage } from '../api/receiving.ts';
 import type { JobRecord } from './job-records.ts';
 import type { StateReader, StateStream } from './state-stream.ts';
 

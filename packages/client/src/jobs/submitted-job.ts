@@ -4,7 +4,7 @@ import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { JobDeparture } from './job-departure.ts';
 import { CANCELLATION, firstOffsetOf, isFinalStatus, isUnderWay, UNKNOWN_JOB, WAITING_JOB } from './job-records.ts';
 import { UsualWait } from './usual-wait.ts';
-import type { JobHandle, JobStatus } from '../api.ts';
+import type { JobHandle, JobStatus } from '../api/jobs.ts';
 import type { JobStates } from './job-states.ts';
 
 interface WaitOptions {

@@ -1,6 +1,6 @@
 import { onAbort } from '../abort.ts';
 import { isUnderWay } from './job-records.ts';
-import type { JobStatus } from '../api.ts';
+import type { JobStatus } from '../api/jobs.ts';
 import type { JobKeys } from './job-keys.ts';
 import type { KnownJob, StatusView } from './status-view.ts';
 

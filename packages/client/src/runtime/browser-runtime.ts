@@ -5,7 +5,7 @@ import { parseBrokerUri } from '../connection/broker-uri.ts';
 import { StompClientError } from '../connection/client-error.ts';
 import { describeEndpoint, STOMP_SUBPROTOCOLS } from '../connection/streams.ts';
 import { BrowserClock } from './browser-clock.ts';
-import type { ConnectOptions } from '../api.ts';
+import type { ConnectOptions } from '../api/connecting.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { Dial } from '../connection/client-connection.ts';
 import type { BrokerEndpoint, ClientStream, StreamHandlers } from '../connection/streams.ts';

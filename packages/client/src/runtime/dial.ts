@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
 
-import type { ClientTlsOptions } from '../api.ts';
+import type { ClientTlsOptions } from '../api/connecting.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { ResolvedHost } from '../connection/host-lookups.ts';
 import { delayMsMax, describeEndpoint, STOMP_SUBPROTOCOLS } from '../connection/streams.ts';

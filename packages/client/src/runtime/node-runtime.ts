@@ -3,7 +3,7 @@ import dns from 'node:dns';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 
-import type { ClientTlsOptions } from '../api.ts';
+import type { ClientTlsOptions } from '../api/connecting.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
 import { HostLookups } from '../connection/host-lookups.ts';
 import { delayMsMax, describeEndpoint } from '../connection/streams.ts';

@@ -1,6 +1,7 @@
 import { describeError, hasHeader, toHeaderList } from '../outgoing-message.ts';
 import { errorStatus, spanKinds } from './open-telemetry.ts';
-import type { ReceivedMessage, SendOptions } from '../api.ts';
+import type { ReceivedMessage } from '../api/receiving.ts';
+import type { SendOptions } from '../api/sending.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { HandlerRun } from '../jobs/handler-run.ts';
 import type { Attributes, OpenTelemetry, Span, TraceContext, Tracer } from './open-telemetry.ts';

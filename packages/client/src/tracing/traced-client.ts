@@ -3,15 +3,18 @@ import { checkOptions } from '../check-arguments.ts';
 import { sendAll } from '../send-all.ts';
 import { MessageSpans } from './message-spans.ts';
 import { toOpenTelemetry } from './open-telemetry.ts';
-import type * as api from '../api.ts';
+import type { ConnectOptions } from '../api/connecting.ts';
+import type { ClientSubscription, PullOptions, ReceivedMessage } from '../api/receiving.ts';
+import type { MessageContent, SendOptions } from '../api/sending.ts';
+import type { ClientTransaction, StompClient } from '../api/stomp-client.ts';
 import type { JobClient } from '../jobs/job-client.ts';
 import type { Attributes, TraceContext } from './open-telemetry.ts';
 
 /** Opens a client, and wraps it if the options have `openTelemetry`. @throws StompClientError */
 export async function openWithTracing(
-  options: api.ConnectOptions,
-  open: (options: api.ConnectOptions) => Promise<JobClient>,
-): Promise<api.StompClient> {
+  options: ConnectOptions,
+  open: (options: ConnectOptions) => Promise<JobClient>,
+): Promise<StompClient> {
   if (options.openTelemetry === undefined) return open(options);
   const openTelemetry = toOpenTelemetry(options.openTelemetry);
   let server: Attributes = {};
@@ -29,14 +32,14 @@ export async function openWithTracing(
 }
 
 /** Only the program's calls pass the wrapper, so the client's own messages, such as the states of jobs, make no spans. */
-function traceClient(client: api.StompClient, spans: MessageSpans): api.StompClient {
-  const send = (destination: string, body: api.MessageContent | object, options: api.SendOptions = {}): Promise<void> =>
+function traceClient(client: StompClient, spans: MessageSpans): StompClient {
+  const send = (destination: string, body: MessageContent | object, options: SendOptions = {}): Promise<void> =>
     spans.send(destination, options, (traced) => client.send(destination, body, traced));
   return {
     get isConnected() {
       return client.isConnected;
     },
-    send: send as api.StompClient['send'],
+    send: send as StompClient['send'],
     sendAll: (destination, messages, options = {}) =>
       sendAll((body, each) => send(destination, body, each), messages, options),
     submit: (queue, body, options = {}) => spans.send(queue, options, (traced) => client.submit(queue, body, traced)),
@@ -47,7 +50,7 @@ function traceClient(client: api.StompClient, spans: MessageSpans): api.StompCli
     respond: async (destination, handler, options = {}) =>
       client.respond(destination, traceHandler(handler, spans), traceErrors('respond', options, spans)),
     subscribe: async (destination, options) => traceSubscription(await client.subscribe(destination, options), spans),
-    async pull<Data>(destination: string, options?: api.PullOptions) {
+    async pull<Data>(destination: string, options?: PullOptions) {
       const message = await client.pull<Data>(destination, options);
       if (message !== null) spans.receive(message);
       return message;
@@ -66,7 +69,7 @@ function traceClient(client: api.StompClient, spans: MessageSpans): api.StompCli
   };
 }
 
-function traceHandler<Message extends api.ReceivedMessage>(
+function traceHandler<Message extends ReceivedMessage>(
   handler: (message: Message) => unknown,
   spans: MessageSpans,
 ): (message: Message) => unknown {
@@ -78,10 +81,11 @@ function traceHandler<Message extends api.ReceivedMessage>(
  * Runs `onError` in the trace of the job. A handler that exceeds `timeoutMs` may never return, so the worker's report
  * also ends its span.
  */
-function traceErrors<
-  Message extends api.ReceivedMessage,
-  Options extends { onError?(error: unknown, job: Message): void },
->(call: 'work' | 'respond', options: Options, spans: MessageSpans): Options {
+function traceErrors<Message extends ReceivedMessage, Options extends { onError?(error: unknown, job: Message): void }>(
+  call: 'work' | 'respond',
+  options: Options,
+  spans: MessageSpans,
+): Options {
   checkOptions(call, options);
   return {
     ...options,
@@ -93,10 +97,10 @@ function traceErrors<
 }
 
 function traceSubscription<Data>(
-  subscription: api.ClientSubscription<Data>,
+  subscription: ClientSubscription<Data>,
   spans: MessageSpans,
-): api.ClientSubscription<Data> {
-  const traced: api.ClientSubscription<Data> = {
+): ClientSubscription<Data> {
+  const traced: ClientSubscription<Data> = {
     destination: subscription.destination,
     async next() {
       const step = await subscription.next();
@@ -110,7 +114,7 @@ function traceSubscription<Data>(
   return traced;
 }
 
-function traceTransaction(transaction: api.ClientTransaction, spans: MessageSpans): api.ClientTransaction {
+function traceTransaction(transaction: ClientTransaction, spans: MessageSpans): ClientTransaction {
   const parts: TraceContext[] = [];
   return {
     send(destination, body, options = {}) {
