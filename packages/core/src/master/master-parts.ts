@@ -31,6 +31,7 @@ import { AccountStart } from './queues/account-start.ts';
 import { AliasForwarder } from './queues/alias-forwarder.ts';
 import { Expiry } from './queues/expiry.ts';
 import { MasterSettlements } from './queues/master-settlements.ts';
+import { OverdueDeliveries } from './queues/overdue-deliveries.ts';
 import { QueueAdmin } from './queues/queue-admin.ts';
 import { QueueOverflow } from './queues/queue-overflow.ts';
 import { SettlementWriter } from './queues/settlement-writer.ts';
@@ -183,10 +184,11 @@ function createContext(
     ranges,
     onConsumerLeft,
     isStreamByPolicy: (queue) => isStreamByPolicy(options, queue),
-    onAckTimeout: (consumer) => settlements.returnOverdue(consumer),
+    onAckTimeout: (consumer) => overdue.returnOverdue(consumer),
   });
   const writer = new SettlementWriter(ports);
   const settlements = new MasterSettlements(ports, dispatcher, writer);
+  const overdue = new OverdueDeliveries(ports, dispatcher, writer);
   const consumers = new NodeConsumers(awaited, dispatcher, registrations);
   const waitingQueues = new WaitingQueues(awaited, dispatcher, followUps);
   const attachments = new Attachments({ ...ports, awaited, consumers, followUps, registrations, waitingQueues });

@@ -1,28 +1,44 @@
+/*
+ * What brokers tell each other about their consumers. A broker's *demand* says that it wants the messages of a
+ * destination. A *route* is that demand together with the path to the broker. Each broker *announces* its own routes to
+ * its neighbours, and passes on those that it has learned.
+ *
+ * For example, Lyon is linked to Paris, and Paris to Nice. A worker at Lyon subscribes to /queue/jobs:
+ *
+ *   at      destination   path           meaning
+ *   Paris   /queue/jobs   lyon           Lyon wants these messages.
+ *   Nice    /queue/jobs   paris, lyon    They reach Lyon through Paris.
+ *   Nice    ''            paris, lyon    Lyon can be reached.
+ *
+ * The last one is Lyon's *general route*, which the code calls its *presence*. A broker has one whether or not it wants
+ * anything, and announces it after its other routes.
+ */
 import type { DemandStamp, LinkExit, LinkFilterOptions, LocalDemand, RemoteInterest } from '@lockstep/core';
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 
-/** The destination of the general route between every two brokers that can reach each other, independent of demand. */
+/** The destination of the general routes in the default virtual host. No queue or topic has this name. */
 export const presenceDestination = '';
-/**
- * The name of the general routes outside the default host, because an empty name can't have the mark of a virtual host.
- */
-const markablePresence = '/presence/';
+/** The same for other virtual hosts. Their names contain the host, which `inHost` cannot add to an empty name. */
+const presenceInOtherHosts = '/presence/';
 
 /** Returns the destination of the general routes over the links of one virtual host. */
 export function presenceIn(host: string): string {
-  return host === defaultHost ? presenceDestination : inHost(host, markablePresence);
+  return host === defaultHost ? presenceDestination : inHost(host, presenceInOtherHosts);
 }
 
 export function isPresence(destination: string): boolean {
-  return destination === presenceDestination || plainName(destination) === markablePresence;
+  return destination === presenceDestination || plainName(destination) === presenceInOtherHosts;
 }
 
-/** A broker's demand for a destination, as it is announced. */
+/**
+ * A broker's demand for a destination, as it is announced. The fields of `LocalDemand` describe its consumers. A general
+ * route has no consumers, and uses `filters`, `links` and `founded` to describe the broker itself.
+ */
 export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
-   * Only in a general route: the filters of the links that the route has passed. All durable demand of the broker that
-   * these filters admit was announced before this route, and has no older stamp. Absent: a broker of version 0.5.0 or
-   * older is on the way.
+   * Only in a general route: the filters of the links that the route has passed. If a topic passes them all, and the
+   * broker has not announced durable demand for it before this route, the broker does not want that topic any more.
+   * Absent: a broker of version 0.5.0 or older is on the way.
    */
   readonly filters?: readonly LinkFilterOptions[];
   /**
@@ -39,7 +55,10 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
   readonly exclusive?: ExclusiveClaim;
 }
 
-/** Of all brokers' claims to a queue, the highest priority wins, then the earliest, then the lowest broker id. */
+/**
+ * A broker's request that its exclusive consumer gets all messages of a queue. Of all brokers' claims, the highest
+ * priority wins, then the earliest, then the lowest broker id.
+ */
 export interface ExclusiveClaim {
   readonly priority: number;
   readonly sinceMs: number;
@@ -68,27 +87,33 @@ export interface DemandRoute {
   readonly path: readonly string[];
 }
 
+/** The last part of a stored route's stamp. Real routes count their changes from 1. */
+const storedChange = 0;
+
 /**
- * Returns a stored route: the form in which a broker passes on a durable interest whose real route is gone (ADR 0045).
- * Its stamp has the change number 0, which no real route has. It therefore ranks below a real route of the same
- * mastership, even in versions that know no stored routes.
+ * Returns a *stored route* (ADR 0045). For example, Lyon has a durable subscription to a topic, and its link is down, so
+ * its route is gone. Paris still has that *interest* in its log. It announces the interest as a stored route, so that a
+ * new neighbour keeps its messages for Lyon too.
+ *
+ * The stamp is that of the interest with `storedChange`, so any real route of the same mastership replaces this one.
  */
 export function toStoredRoute({ destination, broker, since, via = [] }: RemoteInterest): DemandRoute {
-  return { destination, want: storedDemand, since: [since[0], since[1], 0], path: [...via, broker] };
+  const [incarnation, mastership] = since;
+  return { destination, want: storedDemand, since: [incarnation, mastership, storedChange], path: [...via, broker] };
 }
 
 const storedDemand: BrokerDemand = { credit: null, durable: true, selectors: null };
 
 export function isStoredRoute({ want, since }: DemandRoute): boolean {
-  return since[2] === 0 && want?.durable === true;
+  return since[2] === storedChange && want?.durable === true;
 }
 
-/** Whether messages may go to the demand now. See `LocalDemand.credit`. */
+/** False while the queue is paused there, or its last workers are shutting down. The route then gets no messages. */
 export function isTaking({ want }: DemandRoute): boolean {
   return want?.credit !== 0;
 }
 
-/** See `LocalDemand.collects`. */
+/** Whether the queue there is bound to topics, and so gets its own copies of their messages. */
 export function isCollecting({ want }: DemandRoute): boolean {
   return want?.collects === true;
 }
@@ -102,6 +127,10 @@ export interface BrokerAnnouncement {
   readonly unset: readonly string[];
 }
 
+/**
+ * One `demand` message. The first announcement of a connection has all routes, in one message (`isComplete`) or in
+ * several (up to `isLastPart`). Later ones have only the changes.
+ */
 export interface DemandAnnouncement {
   /** The announcement is complete and replaces everything announced over this link before. */
   readonly isComplete: boolean;

@@ -1,10 +1,11 @@
-import type { LinkedBroker } from '@lockstep/core';
-
-import type { LinkAction, LinkMessage } from './messages.ts';
-
 /**
- * Reasons why a link transfers nothing although it can connect. The link reports the fault, and retries at the longest
- * interval.
+ * Why a link transfers nothing although it can connect. Unlike a broken line, most faults last until an operator acts.
+ * `Link` therefore closes the connection with the fault's text, and retries only at its longest interval.
+ *
+ * Several faults concern a broker's *incarnation*: a number that rises whenever the broker loses data, so that others
+ * do not mistake its new messages for old ones. For example, Lyon has confirmed the messages up to number 9 to Paris.
+ * An operator then starts Lyon from yesterday's disk without `lockstep restore`, so its incarnation stays the same. Lyon
+ * now reports number 5. Paris has deleted 6 to 9, and closes the link with `peer-went-back`.
  */
 export type LinkFault =
   /** The remote broker has this broker's id. */
@@ -24,19 +25,20 @@ export type LinkFault =
   | 'peer-went-back'
   /**
    * This broker was restored from a backup without a new incarnation: the remote broker has received more of this
-   * broker's series than this broker remembers.
+   * broker's messages than this broker remembers having sent.
    */
   | 'we-went-back'
   /**
-   * Messages are bound to a broker other than the connected one. They wait for that broker, or for `lockstep links
-   * release`.
+   * The link has unconfirmed messages for one broker, and another broker answers at its address. The first one may have
+   * stored them, so they wait for it, or for `lockstep links release`.
    */
   | 'bound-to-another'
-  /** This broker has no memory for the demand that the remote broker announces. */
+  /** This broker has no memory for the subscriptions that the remote broker announces. */
   | 'too-much-demand'
   /** The remote side violates the link protocol. */
   | 'protocol';
 
+/** What operators read, at both ends of the link: the cause, and the remedy if one is needed. */
 export const faultTexts: Readonly<Record<LinkFault, string>> = {
   'same-id': 'the remote broker has the same id as this broker: give each logical broker its own id (`broker`)',
   'too-old':
@@ -54,34 +56,3 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
     "the subscriptions behind the link exceed their share of the heap at the broker that reports this: end some, narrow the link's `include`, or give that broker a larger heap",
   protocol: 'the remote broker violates the link protocol: check that both brokers run compatible versions',
 };
-
-/**
- * Returns the highest incarnation that this broker believes when a neighbour reports one. No clock reaches the limit,
- * and the incarnations above it are still exact numbers.
- *
- * The limit rises with the time, because a fixed limit would fail in this case: a faulty neighbour reports an
- * incarnation at the limit, and this broker takes the next higher incarnation. After this broker's next restore, its
- * other neighbours report that higher incarnation, and must be believed.
- */
-function incarnationMaxAt(nowMs: number): number {
-  return 2 ** 52 + Math.min(256 * nowMs, 2 ** 51);
-}
-
-/**
- * Asks for a new incarnation if the message shows that the remote broker knows a later one than `self`. The remote
- * broker would otherwise treat this broker's series and demand as outdated.
- */
-export function checkIncarnation<M>(
-  self: LinkedBroker,
-  message: LinkMessage<M>,
-  nowMs: number,
-  out: LinkAction<M>[],
-): LinkFault | null {
-  let known = 0;
-  if (message.type === 'progress') known = message.progress.id.incarnation;
-  else if (message.type === 'begin' || message.type === 'end') known = message.laterIncarnation ?? 0;
-  if (known <= self.incarnation) return null;
-  if (known > incarnationMaxAt(nowMs)) return 'protocol';
-  out.push({ type: 'renewIncarnation', known });
-  return 'outdated';
-}

@@ -18,13 +18,13 @@ import type { MessageRouter } from '../routing/message-router.ts';
 /** Greatest difference expected between the clocks of two masters. */
 const clockDifferenceMsMax = 60_000;
 /**
- * The distance of a static link. It exceeds that of any demand, so the link gets only what no consumer has capacity
- * for.
+ * The distance of a link that takes a queue without demand (`static`). It exceeds that of any demand, so the link gets
+ * only what no consumer has capacity for.
  */
 const staticDistance = 1000;
 /** Queues that are resumed in one turn, of all that wait for the same link or pattern. */
 const resumedPerTurnMax = 100;
-/** In place of a pattern: the queues that wait because the link as a whole is busy. */
+/** In place of a pattern: the queues that wait for the link's window, and not for credit. */
 const wholeLink = '';
 
 export interface RemoteDemandParts {
@@ -38,17 +38,29 @@ export interface RemoteDemandParts {
   readonly now: () => number;
 }
 
-/** Tells the dispatcher about other brokers' demand for this broker's messages, and when links have credit again. */
+/**
+ * Answers the dispatcher's questions about links; `RemoteDemandSource` describes each. It also remembers which queues
+ * it has turned away, because the dispatcher does not ask again by itself: `takeResumed` names them when it should.
+ *
+ * For example, a worker at Lyon subscribes to /queue/jobs.>, so all matching queues share the credit of that pattern:
+ *
+ * 1. The dispatcher gives a message of /queue/jobs.a to the link. `reserve` takes the last credit.
+ * 2. `hasCapacity` is now false for /queue/jobs.a and /queue/jobs.b. Both wait in `#blocked`, under the pattern.
+ * 3. Lyon grants more credit. `takeResumed` returns /queue/jobs.b first, because /queue/jobs.a was served last.
+ */
 export class RemoteDemandPort implements RemoteDemandSource {
   readonly #parts: RemoteDemandParts;
   /**
-   * Queues that wait for capacity that they share with others, by link and pattern. Queues that wait for their own
-   * credit need no entry, because its grant names them.
+   * The queues that wait, by link and then by what they wait for: the credit of a pattern, or the link's window
+   * (`wholeLink`). Each set is in the order of the queues' turns. No inner map or set is empty.
+   *
+   * A queue that waits for the credit of its own name needs no entry, because the grant names it (`resume`).
    */
   readonly #blocked = new Map<string, Map<string, Set<string>>>();
   /** The queue that each link has served last. */
   readonly #lastServed = new Map<string, string>();
-  #resumed: QueueOnLink[] = [];
+  /** What the next `takeResumed` returns. */
+  readonly #resumed: QueueOnLink[] = [];
 
   constructor(parts: RemoteDemandParts) {
     this.#parts = parts;
@@ -63,6 +75,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
       const behind = routes.filter((found) => found.link === name);
       const isStatic = link.isStatic(queue);
       if (behind.length === 0 && !isStatic) return [];
+      // The empty selector stands for a consumer that takes all messages.
       const selectors = behind.flatMap(({ route }) => route.want?.selectors ?? ['']);
       const hops = isStatic ? staticDistance : Math.min(...behind.map(({ route }) => route.path.length));
       return [
@@ -85,26 +98,26 @@ export class RemoteDemandPort implements RemoteDemandSource {
   }
 
   isLineBusy(broker: string, host: string): boolean {
-    const { demand, links, now } = this.#parts;
-    return links.get(demand.findAnyRoute(host, broker)?.link ?? '')?.isBusy(now()) === true;
+    return this.#linkTowards(broker, host)?.isBusy(this.#parts.now()) === true;
   }
 
   passesRefused(topic: string, broker: string): boolean {
-    const { demand, links, now } = this.#parts;
-    const link = links.get(demand.findAnyRoute(hostOf(topic), broker)?.link ?? '');
+    const link = this.#linkTowards(broker, hostOf(topic));
     if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
-    return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, now());
+    return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, this.#parts.now());
   }
 
   hasCapacity(queue: string, name: string): boolean {
-    const { demand, router, links, now } = this.#parts;
+    const { router, links, now } = this.#parts;
     const [link, nowMs] = [links.get(name), now()];
     if (link === undefined) return false;
-    if (!canTake(link, wholeLink, nowMs)) this.#block(name, wholeLink, queue);
-    else if (router.hasCapacity(queue, link, nowMs)) return true;
-    else if (link.passes(queue, 0))
-      for (const { link: via, route } of demand.routesFor(queue))
-        if (via === name && hasWildcard(route.destination)) this.#block(name, route.destination, queue);
+    if (!canTake(link, wholeLink, nowMs)) {
+      this.#block(name, wholeLink, queue);
+      return false;
+    }
+    if (router.hasCapacity(queue, link, nowMs)) return true;
+    // If the link stops the queue itself, for example because its lane is held, more credit would not help.
+    if (link.passes(queue, 0)) this.#blockForPatterns(name, queue);
     return false;
   }
 
@@ -128,6 +141,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
     for (const [name, byPattern] of this.#blocked) {
       const link = this.#parts.links.get(name);
       for (const [pattern, queues] of byPattern) {
+        // The link or the pattern's demand is gone, so no credit will come.
         const isOver =
           link === undefined || (pattern !== wholeLink && this.#parts.demand.routesNamed(pattern).length === 0);
         if (!isOver && canTake(link, pattern, this.#parts.now())) this.#resumeSome(name, queues);
@@ -158,6 +172,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
 
   reserve({ link: name, creditKey }: ChosenLinkCredit, destination: string, bytes: number): void {
     const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
+    // A message counts against the credit, the window, and the round of its lane if that is recovering from a refusal.
     link.reserve(creditKey, bytes, nowMs);
     link.window.reserve(bytes, nowMs);
     link.lanes.spend(destination, unaddressed);
@@ -170,9 +185,23 @@ export class RemoteDemandPort implements RemoteDemandSource {
     if (creditKey !== null) this.resume(creditKey, name);
   }
 
+  #linkTowards(broker: string, host: string): Link<ForwardedMessage> | undefined {
+    const { demand, links } = this.#parts;
+    return links.get(demand.findAnyRoute(host, broker)?.link ?? '');
+  }
+
+  /** Lets the queue wait for the credit of each pattern behind the link that matches it. */
+  #blockForPatterns(link: string, queue: string): void {
+    for (const { link: via, route } of this.#parts.demand.routesFor(queue))
+      if (via === link && hasWildcard(route.destination)) this.#block(link, route.destination, queue);
+  }
+
   #block(link: string, pattern: string, queue: string): void {
     const byPattern = this.#blocked.get(link) ?? new Map<string, Set<string>>();
-    this.#blocked.set(link, byPattern.set(pattern, (byPattern.get(pattern) ?? new Set<string>()).add(queue)));
+    const queues = byPattern.get(pattern) ?? new Set<string>();
+    queues.add(queue);
+    byPattern.set(pattern, queues);
+    this.#blocked.set(link, byPattern);
   }
 
   #resumeSome(link: string, queues: Set<string>): void {
@@ -188,6 +217,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
   }
 }
 
+/** Whether the link's window is free, and the link has credit for the pattern, unless that is `wholeLink`. */
 function canTake(link: Link<ForwardedMessage>, pattern: string, nowMs: number): boolean {
   return link.window.isOpen && (pattern === wholeLink ? link.freeWindow(nowMs) : link.capacityFor(pattern, nowMs)) > 0;
 }

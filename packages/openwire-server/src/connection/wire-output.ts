@@ -1,25 +1,40 @@
 import { Fifo } from '@lockstep/core';
 import type { Connection } from '@lockstep/kernel';
 
-/** So many bytes of commands that the translator has made by itself may wait for the client, and as many again. */
-const ownBytesMax = 128 * 1024;
+/** The translator's own output is counted in portions of this size. One to two of them may wait for the client. */
+const portionBytes = 128 * 1024;
 
 /**
- * Writes to the client's connection, and says how much of the STOMP session's output has left. The session sends only
- * as fast as that number grows, and charges the rest to the node's memory. So the translated bytes that wait here are
- * never more than what the session has been charged for, or not by much.
+ * Writes OpenWire commands to the client's connection, and keeps a client that does not read from filling the node's
+ * memory. There are two kinds of output, each with its own limit:
+ *
+ * - Translated frames of the STOMP session. The session limits these itself, but counts in bytes of STOMP. This class
+ *   therefore converts the transport's progress back. For example, frames of 100 and 200 bytes become commands of 150
+ *   and 260 bytes. When the transport has sent 300 bytes, only the first is complete, so `sentStompBytes` is 100.
+ * - The translator's *own* commands, such as answers that need no STOMP frame. The session does not see these, so the
+ *   connection stops reading the client's commands while `isCongested`.
+ *
+ * A *wire offset* is a number of bytes since the connection began, like `Connection.sentBytes`.
  */
 export class WireOutput {
   readonly #transport: Connection;
-  /** When the transport has sent `wireBytes`, it has sent the translation of `stompBytes`. */
-  #marks = new Fifo<{ readonly wireBytes: number; readonly stompBytes: number }>();
+  /** The wire offset of the end of all that is written. */
   #wireBytes = 0;
+
+  /** The output of the present session: all that is written, and the part that is known to be sent. */
   #stompBytes = 0;
   #sentStompBytes = 0;
-  /** The translator's own bytes since `#ownEnds[1]`. */
+  /**
+   * One mark for each write of the session that is not known to be sent, oldest first. At the wire offset `wireBytes`,
+   * the transport has sent the session's first `stompBytes`.
+   */
+  #marks = new Fifo<{ readonly wireBytes: number; readonly stompBytes: number }>();
+
+  /** The own bytes in the present portion. Always less than `portionBytes`. */
   #ownBytes = 0;
-  /** Where the last two portions of `ownBytesMax` have ended. */
-  #ownEnds: readonly [number, number] = [0, 0];
+  /** The wire offsets at which the last complete portion has ended, and the one before it; 0: there is none yet. */
+  #lastPortionEnd = 0;
+  #earlierPortionEnd = 0;
 
   constructor(transport: Connection) {
     this.#transport = transport;
@@ -36,12 +51,12 @@ export class WireOutput {
     return this.#stompBytes - this.sentStompBytes;
   }
 
-  /** Whether the client sends commands without reading their answers, which the session does not see. */
+  /** Whether more than a whole portion of own commands waits: the client sends commands, and reads no answers. */
   get isCongested(): boolean {
-    return this.#transport.sentBytes < this.#ownEnds[0];
+    return this.#transport.sentBytes < this.#earlierPortionEnd;
   }
 
-  /** A new session counts its output from 0. */
+  /** The connection continues with a new STOMP session, which counts its output from 0. */
   beginSession(): void {
     this.#marks = new Fifo();
     this.#stompBytes = 0;
@@ -54,9 +69,10 @@ export class WireOutput {
     this.#stompBytes += stompBytes;
     if (stompBytes > 0) this.#marks.push({ wireBytes: this.#wireBytes, stompBytes: this.#stompBytes });
     else this.#ownBytes += bytes.length;
-    if (this.#ownBytes >= ownBytesMax) {
+    if (this.#ownBytes >= portionBytes) {
       this.#ownBytes = 0;
-      this.#ownEnds = [this.#ownEnds[1], this.#wireBytes];
+      this.#earlierPortionEnd = this.#lastPortionEnd;
+      this.#lastPortionEnd = this.#wireBytes;
     }
     if (bytes.length > 0) this.#transport.write(bytes);
   }

@@ -28,7 +28,7 @@ export interface AckTimeoutPorts<T> {
  * of its connection (`ConnectionProgress`).
  *
  * For example, the timeout is 30 s, and a client gets the deliveries 1 and 2 together. It acknowledges 1 after 20 s, so
- * 2 is overdue after 50 s. `MasterSettlements.returnOverdue` then decides what the client loses, and it sets `hangsOn`,
+ * 2 is overdue after 50 s. `OverdueDeliveries.returnOverdue` then decides what the client loses, and it sets `hangsOn`,
  * `stalled` and `keptThrough`.
  */
 export class AckTimeout<T extends TimedConsumer> {

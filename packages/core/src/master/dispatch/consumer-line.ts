@@ -16,7 +16,7 @@ import { ReadyConsumers } from './ready-consumers.ts';
  *
  * ## Stalled consumers
  *
- * When a subscription settles nothing within its `ack-timeout`, `MasterSettlements` takes its messages back, and each
+ * When a subscription settles nothing within its `ack-timeout`, `OverdueDeliveries` takes its messages back, and each
  * of its consumers that had some *stalls*. A stalled consumer comes last in the line. While the queue has other
  * consumers, it is *rationed* to one message, which shows whether it has recovered. Any settlement ends the stall.
  */

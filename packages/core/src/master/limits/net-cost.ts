@@ -65,8 +65,9 @@ export interface PricedMessage extends SequencedMessage {
 }
 
 /**
- * What commands that enter the log together will add to the `CostAccount`, less what they will free. Most commands
- * concern only the broker, so the other parts are null until they are needed.
+ * The price of commands that enter the log together: what they will add to the broker's memory and disk, less what they
+ * will free. The master fills a `NetCost` with the `add…` methods before it proposes the commands, and `Admission`
+ * compares it with the limits. Pricing reads the replicated state, and changes nothing in it.
  *
  * Each *owner* (`quotas.ts`) is charged separately. The broker pays for a message's bytes once, because its queues share
  * one record. A virtual host and the streams pay for them once for each queue. For example, a message of 100 bytes for a
@@ -76,12 +77,19 @@ export interface PricedMessage extends SequencedMessage {
  * that they open. Negative numbers subtract.
  */
 export class NetCost {
-  /** The cost for the whole broker. The next four are those for the other owners. */
+  // The cost for each owner. Most commands concern only the broker, so the others are null until they are charged.
+  /** The whole broker. It is charged for the messages and declarations of the other owners too. */
   readonly all: Cost = new Cost();
+  /** All streams together. */
   streams: Cost | null = null;
+  /** All forward queues together, in which messages wait for linked brokers. */
   forwards: Cost | null = null;
+  /** All declarations together, such as the bindings of durable subscriptions. */
   declarations: Cost | null = null;
+  /** Each virtual host that has `maxBytes`. */
   hosts: Map<string, HostCost> | null = null;
+
+  // What single queues get, for their own limits.
   /** The messages for each queue whose policy keeps new messages out when it is full. */
   queues: QueueAmounts | null = null;
   /**
@@ -89,8 +97,10 @@ export class NetCost {
    * limit that gets them from a link.
    */
   passing: QueueAmounts | null = null;
-  /** The empty queues that get messages. */
+  /** The empty queues that get messages. A queue itself takes memory, for which the message that *opens* it pays. */
   opened: Set<string> | null = null;
+
+  // What `Admission` needs besides the amounts, to decide and to word a refusal.
   /** A virtual host that would get messages, and accepts none. */
   closedHost: string | null = null;
   /**
@@ -103,7 +113,7 @@ export class NetCost {
   streamShare: number = retainShare;
   /** The bytes that the log must write, whatever the commands free. */
   writtenBytes = 0;
-  /** The commands also remove messages or a schedule. */
+  /** The commands are a *swap*: they also remove messages or a schedule, like a transaction that acknowledges and sends. */
   isSwap = false;
   readonly #ports: PricingPorts;
 
@@ -122,21 +132,16 @@ export class NetCost {
   addMessages(message: PricedMessage, count: number = 1): this {
     const { destination, size, attributes = null, addressees } = message;
     const { state, options, closedHosts } = this.#ports;
-    // The name of an existing queue is neither a topic nor a list, so it need not be parsed.
+    // Step 1: the receivers. The name of an existing queue is neither a topic nor a list, so it need not be parsed.
     const known = state.queues.get(destination);
     const isOfTopic = known === undefined && isTopic(destination);
-    const isAddressed = isOfTopic || (known === undefined && isTemporaryQueue(destination));
-    const brokers = isAddressed ? this.#brokersFor(message) : noNames;
+    const mayGoToBrokers = isOfTopic || (known === undefined && isTemporaryQueue(destination));
+    const brokers = mayGoToBrokers ? this.#brokersFor(message) : noNames;
     // The message only passes through: it is addressed to other brokers, or is a reply to another broker's client.
     const skipsLocalQueues = addressees?.includesThisBroker === false || (!isOfTopic && brokers.length > 0);
     let receivers = noNames;
     if (!skipsLocalQueues) receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
-    // A message waits in the queue of schedules if it repeats or is for a topic. A delayed message for a stream does
-    // too, because a stream has no delays.
-    const isSchedule =
-      Boolean(attributes?.schedule) &&
-      (isScheduleMessage(destination, attributes) ||
-        receivers.some((queue) => state.messages.streams.isDeclared(queue)));
+    const isSchedule = this.#waitsAsSchedule(destination, attributes, receivers);
     const isHosted = known?.isHosted ?? hasHostMark(destination);
     if (isHosted && closedHosts.has(hostOf(destination))) this.closedHost = hostOf(destination);
     // Null unless the message is for a virtual host with a limit. Wherever a `host` is null below, no host is charged.
@@ -146,6 +151,8 @@ export class NetCost {
     let recordBytes = 0;
     this.destination ||= destination;
     this.writtenBytes += size + count * recordOverheadBytes;
+
+    // Step 2: the key or the schedule's name.
     // A SEND that only removes the message of a key is written to the log, but enters no queue.
     if (attributes?.key?.action === 'remove') {
       this.isSwap ||= known?.keys?.positionOf(attributes.key.name) !== undefined;
@@ -156,26 +163,46 @@ export class NetCost {
       const isNew = this.#addNamedSchedule(destination, attributes, size, host);
       if (!isNew) return this;
     }
+
+    // Step 3: each queue.
     for (const queue of receivers) {
       // If a schedule's queues have no room for its message now, its run would probably wait for ever. So the queues
       // are checked when the schedule is sent, although the message is charged to them only when it runs.
-      recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, isSchedule ? null : this.all, host));
+      recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, isSchedule ? 'later' : 'now', host));
       if (this.streams !== null) this.streamDestination ||= destination;
       // The policies' limits apply to the runs of a named schedule, and of one for a topic, but not to the schedule.
       const isCheckedLater = (isSchedule && isOfTopic) || attributes?.schedule?.named !== undefined;
       if (options.hasQueueLimits() && !isCheckedLater) this.#addToLimit(queue, count, size, isOfTopic);
     }
     if (isSchedule) {
-      recordBytes = this.#addToQueue(inHostOf(destination, scheduleQueue), count, size, this.all, host);
+      recordBytes = this.#addToQueue(inHostOf(destination, scheduleQueue), count, size, 'now', host);
       for (const cost of [this.all, host]) cost?.addSchedules(count);
     } else if (brokers.length > 0) {
       this.#addForwards(destination, brokers, count, size, host);
       recordBytes = size;
     }
+
+    // Step 4: the record.
     this.all.bytes += recordBytes;
     // The host has paid once for each queue. Whatever exceeds one record is the repeated part.
     if (host !== null) host.repeatedBytes += host.bytes - hostBytesBefore - recordBytes;
     return this;
+  }
+
+  /**
+   * A message waits in the queue of schedules if it repeats, or is delayed and for a topic. A delayed message for a
+   * stream does too, because a stream has no delays.
+   */
+  #waitsAsSchedule(destination: string, attributes: MessageAttributes | null, receivers: readonly string[]): boolean {
+    if (!attributes?.schedule) return false;
+    const { streams } = this.#ports.state.messages;
+    return isScheduleMessage(destination, attributes) || receivers.some((queue) => streams.isDeclared(queue));
+  }
+
+  /** Charges memory on the heap to the broker, and to the virtual host if it has a limit. */
+  #addHeap(bytes: number, host: Cost | null): void {
+    this.all.heapBytes += bytes;
+    if (host !== null) host.heapBytes += bytes;
   }
 
   /** Adds what the name of a schedule costs. False: the SEND replaces or removes a schedule, and costs nothing more. */
@@ -191,14 +218,13 @@ export class NetCost {
     for (const cost of [this.all, host]) if (cost !== null) cost.bytes += Math.max(0, addedBytes);
     if (old !== undefined || isRemoval) return false;
     const nameBytes = scheduleNameBytesOf(scheduleKeyOf(destination, schedule.named!.name));
-    for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
+    this.#addHeap(nameBytes, host);
     return true;
   }
 
-  /** Adds the memory for a branch that prepares the messages so far. */
+  /** Adds the memory for the branch of an XA transaction that prepares the messages so far. */
   addBranch(sends: number): void {
-    for (const cost of [this.all, this.#hostOf(this.destination)])
-      if (cost !== null) cost.heapBytes += branchHeapBytes + sends * branchSendHeapBytes;
+    this.#addHeap(branchHeapBytes + sends * branchSendHeapBytes, this.#hostOf(this.destination));
   }
 
   /** Subtracts messages that leave a queue for good. */
@@ -222,7 +248,7 @@ export class NetCost {
     this.isSwap ||= messages > 0;
     this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
-    if (keyBytes > 0) for (const cost of [this.all, this.#hostOf(name)]) if (cost !== null) cost.heapBytes -= keyBytes;
+    if (keyBytes > 0) this.#addHeap(-keyBytes, this.#hostOf(name));
     if (queue.isOfSchedules) for (const cost of [this.all, this.#hostOf(name)]) cost?.addSchedules(-messages);
     // The removed messages are unacknowledged, so they make room under the queue's own limit only if it counts such
     // messages.
@@ -239,10 +265,8 @@ export class NetCost {
 
   /** Adds memory for declarations about that queue. */
   addDeclared(queue: string, bytes: number): this {
-    const host = this.#hostOf(queue);
     this.destination ||= queue;
-    this.all.heapBytes += bytes;
-    if (host !== null) host.heapBytes += bytes;
+    this.#addHeap(bytes, this.#hostOf(queue));
     if (isRetainedQueue(queue)) {
       (this.streams ??= new Cost()).heapBytes += bytes;
       this.streamShare = Math.min(this.streamShare, this.#shareOf(queue));
@@ -269,9 +293,7 @@ export class NetCost {
     const { state, opening } = this.#ports;
     const isOpening = opening.has(queue) || this.opened?.has(queue) === true;
     const needsIndex = !state.queues.get(queue)?.keys && !isOpening;
-    const bytes = keyBytesOf(key) + (needsIndex ? keyIndexBytes : 0);
-    this.all.heapBytes += bytes;
-    if (host !== null) host.heapBytes += bytes;
+    this.#addHeap(keyBytesOf(key) + (needsIndex ? keyIndexBytes : 0), host);
   }
 
   #brokersFor({ destination, addressees }: PricedMessage): readonly string[] {
@@ -291,7 +313,7 @@ export class NetCost {
     for (const broker of brokers) {
       const name = forwardQueueName(route, broker);
       const opens = this.#opens(name);
-      this.#addToQueue(name, count, size, this.all, host);
+      this.#addToQueue(name, count, size, 'now', host);
       if (options.hasQueueLimits() && isTopic(route)) this.#addToLimit(name, count, size, true);
 
       // A full forward queue that drops its oldest message for the new one does not grow, so it is not charged to the
@@ -328,9 +350,10 @@ export class NetCost {
   }
 
   /**
-   * Returns the bytes by which the queue grows. `all` null: the message is a schedule, and enters the queue only later.
+   * Charges the messages to one queue, and returns the bytes by which the queue grows. `when` is `later` for a schedule,
+   * which enters the queue only when it runs. The broker and the host are then charged only for opening the queue.
    */
-  #addToQueue(name: string, count: number, size: number, all: Cost | null, host: Cost | null): number {
+  #addToQueue(name: string, count: number, size: number, when: 'now' | 'later', host: Cost | null): number {
     const { state, options } = this.#ports;
     const queue = state.queues.get(name);
     const isEmpty = queue === undefined || queue.list.length === 0;
@@ -350,15 +373,16 @@ export class NetCost {
       this.streams ??= new Cost();
       if (messages + bytes > 0) this.streamShare = Math.min(this.streamShare, this.#shareOf(name));
     }
-    // `all` gets no bytes here: the caller adds them once for the shared record.
-    for (const cost of [all, all === null ? null : host, isStream ? this.streams : null]) {
+    // The broker gets no bytes here: the caller adds them once for the shared record.
+    const isNow = when === 'now';
+    for (const cost of [isNow ? this.all : null, isNow ? host : null, isStream ? this.streams : null]) {
       if (cost === null) continue;
-      cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens), name);
+      cost.addMessages(messages, cost === this.all ? 0 : bytes, overheadBytes, Number(opens), name);
       cost.overheadBytes -= waivedBytes;
     }
     // A new schedule must leave room for one run. Otherwise schedules could fill the broker, and consumers would get no
     // message with which to make room.
-    if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1, name);
+    if (opens && !isNow) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1, name);
     if (isEmpty) this.#addOwnBinding(name);
     if (opens) this.#open(name, isStream);
     return bytes;

@@ -12,10 +12,17 @@ import { findHome } from '../../state/queues/dead-letter-origins.ts';
 import type { MasterContext } from '../master-context.ts';
 import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
 
-/** Longer paths are cut to their last brokers. */
+/** A message's *path* lists the brokers that it has passed. Longer paths are cut to their last brokers. */
 const pathBrokersMax = 32;
 
-/** Gives the links the messages that they send: stored ones from the log, and the others as they are published. */
+/**
+ * Gives the links the messages that they send. There are two kinds, which share no state:
+ *
+ * - The links fetch a *stored* message. The replicated state has only its log position, so this takes three steps. For
+ *   example, a link wants to send the message at position 70. `toForwarded` returns null, and the link calls `read`.
+ *   The log then delivers the record to `handleRecords`. In the next turn, `toForwarded` returns the message.
+ * - A topic message that is *not stored* is pushed to the links when it is published (`sendPublished`).
+ */
 export class MasterOutgoingPort implements OutgoingPort {
   /**
    * Takes each non-stored message for other brokers. Until `LinkPort.connect` replaces this function, no link is up,
@@ -23,6 +30,7 @@ export class MasterOutgoingPort implements OutgoingPort {
    */
   sendUnstored = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
   readonly #context: MasterContext;
+  /** The records that `read` has requested, until `toForwarded` takes them. */
   readonly #records: MasterRecordReader;
 
   constructor(context: MasterContext) {
@@ -53,12 +61,6 @@ export class MasterOutgoingPort implements OutgoingPort {
     const attributes =
       place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
 
-    const counts = place?.counts ?? 0;
-    const wasReturned = (counts & returnedFlag) !== 0;
-    // A subscriber at another broker may have had this topic message already: a receiver may have forgotten the
-    // numbers up to `doubtfulThrough`, as after a restore, or the message has arrived here marked as redelivered.
-    const isDoubtful = forward !== null && (position <= state.links.doubtfulThrough || readArrivedRedelivered(message));
-
     return {
       destination,
       timestampMs: message.timestampMs,
@@ -69,33 +71,48 @@ export class MasterOutgoingPort implements OutgoingPort {
       path,
       origin: forward?.origin ?? '',
       to,
-      deliveries: deliveriesIn(counts),
-      // `isRenumbered`: a repair of the log has given the message a new number, so a receiver that has it under the old
-      // number cannot recognize it.
-      redelivered: wasReturned || isDoubtful || isRenumbered(to),
+      deliveries: deliveriesIn(place?.counts ?? 0),
+      redelivered: this.#mayBeKnown(copy, message),
       deadLetter: message.deadLetter,
       // A dead letter's `home` names its original queue, if that exists at only one broker, like a subscription's.
       home: storedDeadLetter === null ? null : findHome(state, storedDeadLetter.originalDestination, message),
     };
   }
 
+  /** Whether a consumer may have had the message already. */
+  #mayBeKnown({ position, place, forward }: BoundCopy, message: ReturnType<typeof readMessage>): boolean {
+    // A consumer here has had the message, and has returned it.
+    const wasReturned = ((place?.counts ?? 0) & returnedFlag) !== 0;
+    // The other reasons concern topic messages, whose receivers recognize a repetition by its number.
+    if (forward === null) return wasReturned;
+    // A receiver was restored, and may have forgotten the numbers of the messages up to this position.
+    const mayBeForgotten = position <= this.#context.state.links.doubtfulThrough;
+    // `isRenumbered`: a repair of this broker's log has changed the number, so a receiver cannot recognize the message.
+    return wasReturned || mayBeForgotten || readArrivedRedelivered(message) || isRenumbered(forward.to);
+  }
+
   read(copies: readonly BoundCopy[]): void {
     this.#records.request(copies.map(({ position }) => position));
   }
 
+  /** Receives the records that `read` has requested from the log. */
   handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
   }
 
   /**
-   * Hands a non-stored topic message to the links. Call it directly after the message was added to the
-   * `TopicDistribution`. The links send the message once the caller has set `isComplete` in the result. Null: no other
-   * broker wants the message.
+   * Hands a non-stored topic message to the links. Null: no other broker wants it. Call it directly after the message
+   * was added to the `TopicDistribution`, which sends it to this broker's own nodes. The links hold the message back
+   * until that has ended, and learn the outcome from its `state`:
    *
-   * The caller must set `isComplete` in the same call in which the distribution completes the message, before any link
-   * asks for its `state` (`TopicReceiver.flush`). If the distribution has completed it and the flag is not set, the
-   * producer's node has lost its lease. The message is then `void`: no link sends it, and that node publishes it again
-   * if it returns.
+   *   distribution   `isComplete` of the result   state
+   *   running        false                        `pending`
+   *   ended          true                         `ready`: the links send it
+   *   ended          false                        `void`: the producer's node has lost its lease, and publishes the
+   *                                               message again if it returns
+   *
+   * The caller must therefore set `isComplete` in the same call in which the distribution completes the message, before
+   * any link asks for the state (`TopicReceiver.flush`).
    */
   sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
     const { state, proposer, distribution } = this.#context;

@@ -13,59 +13,65 @@ import type {
 import type { Timers } from '../../time/timers.ts';
 import type { Task } from '../scheduler.ts';
 import { DeliveryCap } from './delivery-cap.ts';
+import { FastProducer } from './fast-producer.ts';
 import { TopicPublisher } from '../topics/topic-publisher.ts';
-
-const fastProducerWaitMs = 2;
-/**
- * `FastProducer` detects a producer that sends its next message before the previous one is committed. On a fast disk,
- * the master syncs on its event loop, so the next message is usually read only after the commit, however fast the
- * producer is. Each time that the master has given this many RECEIPTs before the commit, it therefore holds one
- * proposal back, to see whether the producer's next message arrives meanwhile.
- */
-const receiptsPerProbe = 256;
 
 /**
  * The master's state for one *epoch* of a node, which is the life of one of its processes. Created when the node first
  * attaches, kept while it is detached, and discarded when its lease expires.
  *
- * It is mostly a record that other parts write: `SequenceProposals` has `number` and `refused`, `NodeConsumers` the
- * consumers, `NodeRegistrations` the registrations in flight, and `Attachments` sets `isAttached`. The class itself
- * collects the deliveries of a turn, which `collectMessages` turns into one message to the node.
+ * It is mostly a record that other parts write. The fields stand in groups, each with the part that writes it. The class
+ * itself collects the deliveries of a turn. For example, the dispatcher calls `deliver` for the messages at the
+ * positions 7 and 8. At the end of the turn, `collectMessages` makes one `deliver` message of both. Had a timeout taken
+ * 7 back in between (`revoke`), the node would get the notice of that, and then only 8.
  */
 export class AttachedNode implements ConsumerNode {
   readonly node: string;
   readonly epoch: number;
+
+  // The connection to the node: `Attachments` sets `isAttached`.
   isAttached = false;
   /** Set while the master restores the consumers that the node has reported, if that takes more than one turn. */
   restoring: { readonly consumers: readonly AttachedConsumer[]; readonly task: Task } | null = null;
+
+  // The commands of the node's clients, which the node numbers consecutively: see `SequenceProposals`.
   /** Number of the last command that was proposed; that command is applied or in flight. */
   number: number;
-  readonly fastProducer: FastProducer = new FastProducer();
-  /** Refused sessions, including refusals that are in flight. */
+  /** The sessions of which a command was refused, including refusals that are not committed yet. */
   readonly refused: RefusedSessions;
   /**
    * By session, the number of the last non-persistent SEND that an earlier master has confirmed before its commit. The
    * node reports these numbers when it attaches. Emptied when the node detaches.
    */
   readonly receipted: Map<SessionKey, number> = new Map();
+  readonly fastProducer: FastProducer = new FastProducer();
+  /** The node's topic messages that have not reached all nodes yet. */
+  readonly publisher: TopicPublisher = new TopicPublisher();
+
+  // The node's consumers: see `NodeConsumers`. They stay while the node is detached, but get no deliveries.
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
-  /** See `ConsumerNode.connections`. */
+  /** By session, how far its client has worked through its deliveries. The acknowledgement timeouts depend on that. */
   readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
-  /** The open grants of the node's pulling subscriptions, by `ConsumerRequest.pull`. */
+  /**
+   * A subscription that pulls gets messages only after its client has asked for them. These are the requests that are
+   * still open, by `ConsumerRequest.pull`.
+   */
   readonly grants: Map<number, OpenGrant> = new Map();
   /** Stops the deliveries to the node's consumers while they hold too many messages together. */
   readonly freeze: DeliveryCap;
   /** The node has reported that it is too short of memory for new consumers. */
   refusesConsumers = false;
-  /** By registration, the number of the node's consumers that need it: see `NodeRegistrations`. */
+
+  // A *registration* says in the log that the node's clients may hold messages of a queue: see `NodeRegistrations`.
+  /** By registration, the number of the node's consumers that need it. No number is 0. */
   readonly neededRegistrations: Map<string, number> = new Map();
   /**
    * For each registration, how many changes are in flight, and whether the last change sets or removes the
    * registration.
    */
   readonly registrationsInFlight: Map<string, { count: number; on: boolean }> = new Map();
-  /** The node's topic messages that are not complete yet. */
-  readonly publisher: TopicPublisher = new TopicPublisher();
+
+  // What the node gets at the end of this turn.
   /** The deliveries of this turn, as the columns of the next `deliver` message. Invariant: all four have one length. */
   #consumers: ConsumerKey[] = [];
   #positions: number[] = [];
@@ -109,6 +115,7 @@ export class AttachedNode implements ConsumerNode {
     }
   }
 
+  /** `counts`: the message's number of deliveries and its flags (`message-chunk.ts`). */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void {
     this.freeze.noteDelivery();
     this.#consumers.push(consumer);
@@ -177,40 +184,5 @@ export class AttachedNode implements ConsumerNode {
     this.#positions = [];
     this.#sizes = [];
     this.#counts = [];
-  }
-}
-
-/**
- * A non-persistent queue message gets an *early receipt*: its RECEIPT is sent before the commit. This class detects a
- * producer that therefore sends faster than the log commits. Each proposal of such a producer waits briefly for the
- * next, so that both share a commit (ADR 0026).
- */
-class FastProducer {
-  /** The session of the last proposed message. `waitMsOf` sets it, and `noteReceipt` follows for the same proposal. */
-  #lastSession: SessionKey = 0;
-  /** The session and the log position of the last message with an early receipt. */
-  #session: SessionKey = 0;
-  #position = 0;
-  #receipts = 0;
-  /** How many more proposals are held back even if the producer's previous message is committed by then. */
-  #waitsLeft = 0;
-
-  /** The node may send the receipts of the messages that are proposed, up to this position. */
-  noteReceipt(position: number): void {
-    this.#session = this.#lastSession;
-    this.#position = position;
-    if (++this.#receipts % receiptsPerProbe === 0) this.#waitsLeft ||= 1;
-  }
-
-  /** Returns how long a proposal with messages of these sessions may wait for the next one. */
-  waitMsOf(sessions: readonly SessionKey[], applied: number): number {
-    this.#lastSession = sessions.at(-1)!;
-    // Only a proposal that consists of the messages of the session with the last early receipt is held back.
-    if (this.#lastSession !== this.#session || sessions.some((session) => session !== this.#session)) return 0;
-    // The producer's previous message is not applied yet, so it is fast. This proposal waits, and so do the next two.
-    if (this.#position > applied) this.#waitsLeft = 2;
-    else if (this.#waitsLeft === 0) return 0;
-    else this.#waitsLeft--;
-    return fastProducerWaitMs;
   }
 }

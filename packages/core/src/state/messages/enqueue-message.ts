@@ -1,3 +1,19 @@
+/*
+ * Puts a message into its queues, while each node applies its log entry. The headers and the body stay in the log's
+ * record. A queue only notes where that record is.
+ *
+ * For example, the entry at position 70 has a message for /topic/news. Two durable subscriptions are bound to that
+ * topic, and the linked broker Lyon wants it. The queues of both subscriptions then get an item for position 70, and so
+ * does /forward/lyon. All three share the record, which stays in the log until the last of them has let it go.
+ *
+ * The functions take the message as separate arguments, so that applying it allocates no object:
+ *
+ *   position      where its record is in the log
+ *   size          the bytes of its headers and body
+ *   counts        its number of deliveries and its flags, in one number (`message-chunk.ts`)
+ *   traits        its expiry, delay, group and the like; null: it has none
+ *   timestampMs   when it was sent
+ */
 import { forwardQueueName, isForwardQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { splitComposite } from '../../model/destinations/composite.ts';
@@ -27,6 +43,7 @@ export function enqueueMessage(
   brokers?: readonly string[],
 ): boolean {
   const known = state.queues.get(destination);
+  // The usual case is one existing, ordinary queue. This shortcut does what `enqueueInto` would do for it.
   if (
     known?.isTemporary === false &&
     !known.isForward &&
@@ -38,7 +55,7 @@ export function enqueueMessage(
     return true;
   }
   if (!isTopic(destination)) {
-    // The reply for a client of another broker has no queue here.
+    // A temporary queue that does not exist here may belong to a client of another broker. The message then goes there.
     const forward =
       known === undefined && isTemporaryQueue(destination)
         ? forwardOf(state, destination, position, size, traits)
@@ -79,29 +96,40 @@ export function enqueueInto(
   timestampMs: number,
   isOfTopic: boolean,
 ): boolean {
-  // A faulty neighbour can name any destination, and a forward queue has no place for a message without a topic.
+  // Leaves out temporary queues that are gone. Also leaves out forward queues, which a faulty neighbour could name:
+  // they take messages only through `forward`.
   const queues = names.filter((name) => state.temporaryQueues.admits(name) && !isForwardQueue(name));
   const { streams } = state.messages;
+  // A stream keeps its messages in the order of their positions. A *late* message, such as one of a transaction that
+  // commits after newer messages, needs a new record before it can enter a stream.
   const isLate = streams.isLate(position) && queues.some((name) => streams.isStream(name));
-  const flags = queues.length > 1 || forward !== null || isLate ? sharedFlag : 0;
+  const isShared = queues.length > 1 || forward !== null || isLate;
+  const sharedCounts = isShared ? counts | sharedFlag : counts;
   for (const name of queues) {
     state.accounts.enter(name);
     const queue = state.messages.queue(name);
     const lifeMs = isOfTopic ? state.declarations.collectedTimeToLiveMs(name) : Infinity;
-    const own = lifeMs === Infinity ? traits : withTimeToLive(traits, timestampMs, lifeMs);
+    const ownTraits = lifeMs === Infinity ? traits : withTimeToLive(traits, timestampMs, lifeMs);
     // The queue's time to live may give an expiry to a message that had none. Such a message has not stored whether it
     // was sent with `persistent:true`, which decides whether it becomes a dead letter when it expires. It counts as
     // persistent.
-    const ownCounts = counts | flags | (own !== traits && (traits?.expiresAtMs ?? 0) === 0 ? persistentFlag : 0);
+    const gainsExpiry = ownTraits !== traits && (traits?.expiresAtMs ?? 0) === 0;
+    const ownCounts = gainsExpiry ? sharedCounts | persistentFlag : sharedCounts;
     if (queue.isStream && isLate) {
-      state.copies.add({ destination: name, position, size, place: { priority, counts: ownCounts, traits: own } });
+      // The master writes the new record, and the message enters the stream with that entry.
+      state.copies.add({
+        destination: name,
+        position,
+        size,
+        place: { priority, counts: ownCounts, traits: ownTraits },
+      });
       streams.ordered.add(position);
       continue;
     }
     if (queue.isStream) streams.advance(position, timestampMs);
-    state.messages.add(queue, priority, position, size, ownCounts, own);
+    state.messages.add(queue, priority, position, size, ownCounts, ownTraits);
   }
-  if (flags !== 0 && queues.length > 0) state.messages.retainShared(position, size, queues.length);
+  if (isShared && queues.length > 0) state.messages.retainShared(position, size, queues.length);
   if (forward !== null) addForward(state, forward, 'new');
   return queues.length > 0 || forward !== null;
 }
@@ -115,8 +143,8 @@ function withTimeToLive(traits: MessageTraits | null, timestampMs: number, lifeM
 }
 
 /**
- * Returns the bound queues that receive a topic message. `route`: its topic, perhaps with a choice of queues
- * (`encodeTopicRoute`).
+ * Returns the bound queues that receive a topic message. `route` is the destination in its log entry: the topic, to
+ * which the master may have added which queues get the message (`encodeTopicRoute`).
  */
 export function boundQueues({ declarations }: ReplicatedState, route: string): readonly string[] {
   return selectRoutedQueues(route, declarations.queuesOf(readRouteTopic(route)));
@@ -124,6 +152,7 @@ export function boundQueues({ declarations }: ReplicatedState, route: string): r
 
 /** Returns `brokers` without those whose forward queues were too full for the message (`encodeMissingRoute`). */
 export function routedBrokers(route: string, brokers: readonly string[]): readonly string[] {
+  // A route without a comma is the plain topic, which leaves out nobody.
   if (brokers.length === 0 || !route.includes(',')) return brokers;
   return brokers.filter((broker) => !routeMisses(route, forwardQueueName(route, broker)));
 }
