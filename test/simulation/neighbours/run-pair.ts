@@ -52,14 +52,18 @@ class Comparison {
   async playFaulty(run: TeamRun, calm: Paces): Promise<void> {
     await run.start();
     const endFault = this.#fault.begin(run);
-    for (let period = 1; period <= periods; period++)
-      await this.#checkPaces(run, period, calm, await measurePeriod(run, this.#routes));
+    for (let period = 1; period <= periods; period++) {
+      const repliedBefore = this.#routes.map((route) => run.countReplied(route));
+      const faulty = await measurePeriod(run, this.#routes);
+      const replied = this.#routes.map((route, i) => run.countReplied(route) - repliedBefore[i]!);
+      await this.#checkPaces(run, period, calm, faulty, replied);
+    }
     run.stopSending();
     endFault();
     await this.#checkArrivals(run);
   }
 
-  async #checkPaces(run: TeamRun, period: number, calm: Paces, faulty: Paces): Promise<void> {
+  async #checkPaces(run: TeamRun, period: number, calm: Paces, faulty: Paces, replied: Paces): Promise<void> {
     const fault = this.#fault;
     // Each neighbour must keep half of its calm pace. If it competes with the faulty route, that amount shrinks by
     // the same factor as the faulty route's own pace.
@@ -67,9 +71,27 @@ class Comparison {
     for (const [i, route] of this.#routes.entries()) {
       const due = Math.floor((calm[i]! * (fault.competes?.(route) === true ? share : 1)) / 2);
       if (fault.isOwn(route) || faulty[i]! >= due) continue;
+      if (replied[i]! >= due && this.#repliesWaitInOrder(run, route)) continue;
       const finding = `${nameRoute(route)} handled ${faulty[i]} messages in period ${period}, ${calm[i]} when calm, and ${due} were due`;
       await this.#excuse(run, route, finding);
     }
+  }
+
+  /**
+   * Whether the route's replies share a forward queue with the first route, and none has lost its place there.
+   *
+   * The arrivals of such replies say little about one period. A line that carries a quarter of the queue's messages
+   * delivers in 15 s what has entered the queue in 4 s. If the requests have paused for these 4 s, no reply arrives,
+   * although the replies get their full share. The pace of the workers counts instead.
+   */
+  #repliesWaitInOrder(run: TeamRun, route: Route): boolean {
+    const first = this.#routes[0]!;
+    const sharesQueue =
+      route.flow.wantsReplies &&
+      first.flow.destination.startsWith('/topic/') &&
+      route.receiver.programs.every(({ broker }) => broker === first.flow.sender.broker) &&
+      first.receiver.programs.every(({ broker }) => broker === route.flow.sender.broker);
+    return sharesQueue && this.#fault.competes?.(route) === true && !run.hasOvertakenReply(route);
   }
 
   async #excuse(run: TeamRun, route: Route, finding: string): Promise<void> {

@@ -15,6 +15,8 @@ export interface ProgramPorts {
   /** Returns the time that the program needs for a message; Infinity: it never ends. The call may kill the program. */
   startWork(program: Program, route: Route): number;
   noteConfirmed(flow: Flow, number: number): void;
+  /** A worker has sent its reply to a request. The request is done when that reply arrives. */
+  noteReplied(route: Route, number: number): void;
   noteDone(route: Route, number: number): void;
 }
 
@@ -119,7 +121,10 @@ export class RunningProgram implements ClientScript {
         subscription.running--;
         const destination = message.header('reply-to');
         if (destination === undefined) this.#ports.noteDone({ flow, receiver }, number);
-        else this.#client!.send('SEND', Object.entries({ destination, label: message.header('label')! }));
+        else {
+          this.#ports.noteReplied({ flow, receiver }, number);
+          this.#client!.send('SEND', Object.entries({ destination, label: message.header('label')! }));
+        }
         this.#client!.send('ACK', [['id', message.header('ack')!]]);
         this.#startWaiting(subscription);
       };

@@ -29,6 +29,10 @@ export class TeamRun implements ProgramPorts {
   /** The numbers of the messages that have got a RECEIPT, by flow, and of those that were handled, by route. */
   readonly #confirmed: ReadonlyMap<Flow, Set<number>>;
   readonly #done: ReadonlyMap<string, Set<number>>;
+  /** The number of the last message that the team's first flow has sent. */
+  #lastOfFirstFlow = -1;
+  /** By route and number, the requests that workers have replied to, each with `#lastOfFirstFlow` at that time. */
+  readonly #replied: ReadonlyMap<string, Map<number, number>>;
   #isSending = true;
 
   constructor(team: Team, { seed, log }: SeedOptions) {
@@ -37,6 +41,7 @@ export class TeamRun implements ProgramPorts {
     this.#team = team;
     this.#confirmed = new Map(team.flows.map((flow) => [flow, new Set()]));
     this.#done = new Map(routesOf(team).map((route) => [nameRoute(route), new Set()]));
+    this.#replied = new Map(routesOf(team).map((route) => [nameRoute(route), new Map()]));
     const nodes = team.brokers.flatMap(({ name }) => this.#nodesOf(name));
     makeSteady(world, [...nodes, ...programsOf(team).map(({ name }) => name)]);
     const nodeLog = log === undefined ? null : (node: string): Logger => log(node, () => world.simulation.nowMs);
@@ -94,6 +99,7 @@ export class TeamRun implements ProgramPorts {
   #sendFrom(flow: Flow, number: number): void {
     if (!this.#isSending) return;
     const sender = this.#programs.get(flow.sender)!;
+    if (flow === this.#team.flows[0]) this.#lastOfFirstFlow = number;
     if (sender.process.state === 'running') sender.send(flow, number);
     if (flow.intervalMs !== Infinity) this.after(flow.intervalMs, () => this.#sendFrom(flow, number + 1));
   }
@@ -108,6 +114,24 @@ export class TeamRun implements ProgramPorts {
 
   noteDone(route: Route, number: number): void {
     this.#done.get(nameRoute(route))!.add(number);
+  }
+
+  noteReplied(route: Route, number: number): void {
+    const replied = this.#replied.get(nameRoute(route))!;
+    if (!replied.has(number)) replied.set(number, this.#lastOfFirstFlow);
+  }
+
+  /** Returns to how many different requests of the route the workers have replied so far. */
+  countReplied(route: Route): number {
+    return this.#replied.get(nameRoute(route))!.size;
+  }
+
+  /** Whether a reply is missing, although the team's first route has handled a message that was sent after it. */
+  hasOvertakenReply(route: Route): boolean {
+    const done = this.#done.get(nameRoute(route))!;
+    const lastHandled = Math.max(...this.#done.get(nameRoute(routesOf(this.#team)[0]!))!);
+    const replies = [...this.#replied.get(nameRoute(route))!];
+    return replies.some(([number, sentAfter]) => !done.has(number) && lastHandled > sentAfter);
   }
 
   get receipts(): number {
