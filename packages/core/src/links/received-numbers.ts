@@ -17,7 +17,11 @@ const routesMax = 16;
  * They reveal a message that arrives twice. An origin numbers its messages for this broker consecutively, so one range
  * is usually enough. A forgotten number would be accepted again: a duplicate is better than a loss.
  *
- * Some gaps never close. For example, an origin of version 0.4.0 counts for all virtual hosts together, so each host
+ * For example, the numbers 1, 2, 3 and 6 are the ranges 1-3 and 6-6. Number 2 is then a duplicate, and 4 is new.
+ *
+ * A *route* is here the way by which a message has come: the link that has brought it, and the brokers on its path.
+ *
+ * Some gaps never close. For instance, an origin of version 0.4.0 counts for all virtual hosts together, so each host
  * lacks the numbers of the others. The number of ranges is therefore limited. A number arrives twice only if its
  * message was in flight when a route broke, so the ranges near the highest number of each route are the ones kept.
  */
@@ -74,6 +78,7 @@ export class ReceivedNumbers {
     }
   }
 
+  /** Once there are too many ranges, keeps only those within `nearRanges` of a route's highest number. */
   #forgetDistant(): void {
     if (this.#ranges.length <= 2 * nearRanges * (this.#routes.size + 1)) return;
     // The lowest ranges are kept too, because a route that breaks before it has brought its first number is not in

@@ -43,8 +43,8 @@ export function compareSeries(left: SeriesId, right: SeriesId): number {
 }
 
 /**
- * Caches the last result of `receivedSeriesKey`. Each message from a link needs the key, and a map would have to hash a newly
- * built text each time.
+ * Caches the last result of `receivedSeriesKey`. Each message from a link needs the key, and a map would have to
+ * hash a newly built text each time.
  */
 let lastKey = { broker: '', link: '', key: '/' };
 

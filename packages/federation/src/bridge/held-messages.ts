@@ -34,13 +34,20 @@ interface TooLarge {
  * The messages that one subscription has received and not acknowledged. Those that this broker can't store stay
  * unacknowledged, so the remote broker keeps them. They are never rejected, because the remote broker may then drop
  * them, at once or after some deliveries.
+ *
+ * For example, three messages arrive for a queue that has room for two. `add` puts them into `#waiting`. `transfer`
+ * gives two to the link, where they are `inFlight` until `handleReply` lets the caller acknowledge them. The third stays
+ * in `#waiting`. The next `transfer` finds the queue `full`, and `nextMs` says when to look again.
  */
 export class HeldMessages<M extends BridgedMessage> {
   readonly #store: LocalStore;
+  /** The messages that the link has not got yet, in the order of their arrival. */
   #waiting: RemoteDelivery<M>[] = [];
   /** Messages that the link has refused. They come before `#waiting`. */
   #refused: RemoteDelivery<M>[] = [];
+  /** After a refusal by the link, nothing is transferred until then. */
   #notBeforeMs = 0;
+  /** By destination. */
   readonly #tooLarge = new Map<string, TooLarge>();
   /** The last message whose destination is unknown. */
   #unknown: { readonly obstacle: BridgeObstacle; readonly untilMs: number } | null = null;
@@ -135,6 +142,7 @@ export class HeldMessages<M extends BridgedMessage> {
     const offered = [...this.#refused.splice(0), ...this.#waiting.splice(0)];
     /**
      * What this call has sent to each destination. The store's limits count these messages only at the end of the turn.
+     * `free`: the room that is left, in messages. `isEnded`: one message must wait, so all later ones wait behind it.
      */
     const batches = new Map<string, { free: number; bytes: number; isEnded: boolean }>();
     for (const delivery of offered) {
@@ -157,6 +165,7 @@ export class HeldMessages<M extends BridgedMessage> {
       if (batches.get(destination)?.isEnded !== true) this.full.delete(destination);
   }
 
+  /** Asks the store whether the message fits, and notes the answer in `full`. */
   #hasRoom({ message: { destination }, bytes }: RemoteDelivery<M>, nowMs: number): boolean {
     const refusal = this.#store.refusalOf(destination, bytes);
     const before = this.full.get(destination);

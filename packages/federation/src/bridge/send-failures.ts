@@ -34,12 +34,24 @@ export type FailureResponse =
 /**
  * Finds out why the remote broker does not accept a message of one destination. The remote broker's errors do not show
  * the cause: RabbitMQ ends the connection without an ERROR, both for a full queue and for a frame that is too large.
+ *
+ * If the destination is at fault, all its messages must *pause*, and keep their order. If one message is at fault, it is
+ * *withheld*, and the others pass. A *probe* tells the two cases apart. For example, A is small, and B waits behind it:
+ *
+ *   sent   result     response
+ *   A      fails      The destination pauses for 1 s.
+ *   A      fails      It pauses for 2 s.
+ *   A      fails      A becomes the *suspect*, and B goes first as a probe.
+ *   B      accepted   The destination works. Had B failed too, the destination would have paused again.
+ *   A      fails      A is a *culprit*, and is withheld.
  */
 export class SendFailures {
   /** Failures since the last accepted message. */
   #count = 0;
+  /** The reason for the last pause of the whole destination, and the end of that pause. */
   #reason = '';
   #pausedUntilMs = 0;
+  /** Until then, messages go one at a time: see `cautionMs`. */
   #cautiousUntilMs = 0;
   /** The failing message in whose place another message is tried. `isProven`: that other message was accepted. */
   #suspect: { readonly id: string; isProven: boolean } | null = null;
@@ -47,6 +59,7 @@ export class SendFailures {
   readonly #culprits = new Map<string, number>();
   /** Messages of this size or more are too large for the remote broker. */
   #tooLargeBytes = Infinity;
+  /** The pause of the culprits and of the messages that are too large: its end, its length and its cause. */
   #withheld = { untilMs: 0, ms: 0, cause: '' };
 
   /** When a pause ends; Infinity: none is in force. */
@@ -130,6 +143,7 @@ export class SendFailures {
       // Each probe tries a different message, because the next one in line may fail for the same reason as the suspect.
       return { type: 'probe', index: 1 + ((this.#count + 1 - failuresBeforeProbe) % others) };
     } else return this.pause(reason, nowMs);
+    // The message itself is at fault. Its pause doubles, unless it fails within a pause that is still running.
     this.#suspect = null;
     const before = this.#withheld;
     const ms = nowMs < before.untilMs ? before.ms : Math.min(Math.max(pauseMs, before.ms) * 2, messagePauseMsMax);

@@ -91,6 +91,7 @@ export class ReplacedBrokers {
     const kept = this.#forwards.kept.get(name);
     if (kept === undefined) return false;
     const routes = this.#demand.routesFor(destination).filter((found) => found.broker === broker);
+    // A later message goes to the new cluster if that wants it. An older one needs a hand-over.
     if (position > kept.through) return routes.length === 0 && !isTemporary(destination);
     const handedOver = this.#handedOver.get(kept);
     return !routes.some(({ route }) => route.want?.durable === true && handedOver?.has(route.destination) === true);
@@ -137,9 +138,12 @@ export class ReplacedBrokers {
     const founded = this.#findFounding(broker, host);
     const kept = this.#forwards.kept.get(queue);
     if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return null;
+    // With nothing to keep, a new cluster is only reported, and only once. A broker with `founded` 0 is not new.
     const isKnown = this.#newClusters.get(queue)?.founded === founded;
     const holdsMessages = this.#forwards.holdsMessages(queue);
     if (!holdsMessages && (isKnown || founded === 0)) return null;
+    // A durable interest from before the founding belongs to a former cluster. If there is none, the connected cluster
+    // is the one for which the messages wait.
     const topics = this.#interests.durableOf(broker, host).filter(({ since }) => since[0] < founded).length;
     if (topics === 0) return kept === undefined ? null : 'returned';
     this.#newClusters.set(queue, { founded, ended: holdsMessages ? null : { broker, topics }, atMs: nowMs });
@@ -149,7 +153,7 @@ export class ReplacedBrokers {
     return null;
   }
 
-  /** Returns what the broker has last announced as its first incarnation; null: it can't be reached. */
+  /** Returns the first incarnation that the broker has last announced; 0: it names none; null: it can't be reached. */
   #findFounding(broker: string, host: string): number | null {
     const destinations = [presenceIn(host), inHost(host, temporaryDestinationDemand)];
     const [latest] = destinations
@@ -158,6 +162,7 @@ export class ReplacedBrokers {
     return latest === undefined ? null : (latest.want?.founded ?? 0);
   }
 
+  /** Whether nothing is left to keep: the queue is empty, or `discard` has deleted its messages up to `through`. */
   #isGone(queue: string, through: number): boolean {
     if (!this.#forwards.holdsMessages(queue)) return true;
     return this.#discarded.has(queue) && (this.#forwards.next(queue, 0)?.position ?? Infinity) > through;

@@ -16,6 +16,10 @@ const frameEnd = /\0\n+$/;
  * A length is wrong if it is not a number, if no NUL follows that many bytes, or if that many bytes reach into the next
  * frame. The next frame is recognized by `mark`, a text that no sender knows. The caller puts the mark into the ids of
  * its subscriptions and receipts, so the frames from ActiveMQ contain it.
+ *
+ * For example, a text message of 5 bytes has the property `content-length: 900`. The parser waits for 900 bytes, but the
+ * input stops after a NUL and LF, so this class requests a frame. That frame brings a second mark within the supposed
+ * body. The class then removes the header, and parses the bytes again.
  */
 export class ActiveMqParser implements FrameSource<Frame> {
   version: StompVersion = '1.0';
@@ -29,6 +33,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
   #receivedBytes = 0;
   /** The offsets of the last two marks in the stream. */
   #marks = [-Infinity, -Infinity];
+  /** `requestFrame` was called for the frame that is incomplete now. */
   #hasRequested = false;
 
   /** `requestFrame` makes ActiveMQ send a frame with the mark. */
@@ -44,6 +49,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
   feed(chunk: Uint8Array): void {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
     const [mark, offset] = [this.#mark, this.#receivedBytes];
+    // Only the last two marks matter. They are among the last two of this chunk, and one that begins in `#tail`.
     const split = (this.#tail + bytes.toString('latin1', 0, mark.length - 1)).indexOf(mark);
     const last = bytes.lastIndexOf(mark);
     const previous = last > 0 ? bytes.lastIndexOf(mark, last - 1) : -1;
@@ -83,6 +89,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
     return Buffer.from(body.buffer, body.byteOffset, body.length).includes(this.#mark);
   }
 
+  /** No frame is complete. Drops the chunks that are parsed, and requests a frame if the input may have stalled. */
   #awaitMore(): void {
     const { bufferedBytes } = this.#parser;
     if (bufferedBytes <= (this.#chunks.at(-1)?.length ?? 0)) this.#chunks = this.#chunks.slice(-1);
@@ -100,6 +107,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
   #dropLength(unreadBytes: number): boolean {
     const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
     const bytes = all.subarray(all.length - unreadBytes);
+    // Skips the heart-beats before the frame.
     const start = bytes.findIndex((byte) => byte > lineFeed);
     if (bytes.toString('latin1', start, start + 'MESSAGE'.length) !== 'MESSAGE') return false;
     const line = bytes.indexOf(lengthLine, start);

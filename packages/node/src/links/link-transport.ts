@@ -61,7 +61,12 @@ export interface LinkWirePorts {
   readonly demandBytesMax?: number;
 }
 
-/** Opens a link on a connection that has completed its handshake. `connects`: this side has connected. */
+/**
+ * Opens a link on a connection that has completed its handshake. `connects`: this side has connected.
+ *
+ * `LinkConnection` reads and writes the frames, and has no clock. This function gives it heart-beats, and decides when
+ * it may continue to read (`pull`): at the end of the turn, or in a step of `demandTurns` if the next frame is large.
+ */
 export function openLinkConnection(
   connection: Connection,
   connects: boolean,
@@ -70,6 +75,7 @@ export function openLinkConnection(
   relayed?: (host: string) => void,
 ): LinkConnection {
   let largeFrames = 0;
+  // `spend` uses up the step of this turn, so that the large frames of other links wait for a later turn.
   const pullLarge = (): void => {
     demandTurns.spend();
     wire.pull();

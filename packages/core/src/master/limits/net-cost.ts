@@ -113,7 +113,7 @@ export class NetCost {
   streamShare: number = retainShare;
   /** The bytes that the log must write, whatever the commands free. */
   writtenBytes = 0;
-  /** The commands are a *swap*: they also remove messages or a schedule, like a transaction that acknowledges and sends. */
+  /** The commands are a *swap*: they also remove messages or a schedule, as a transaction with an ACK does. */
   isSwap = false;
   readonly #ports: PricingPorts;
 
