@@ -5,7 +5,7 @@ import { failedRequest, refusedByBroker } from './broker-refusals.ts';
 import { findFailedDelivery } from './deliveries/failed-delivery.ts';
 import { writeStartReceipt } from './deliveries/message-frame.ts';
 import type { FrameError } from './frame-error.ts';
-import type { Handshake } from './handshake.ts';
+import type { SessionHandshake } from './session-handshake.ts';
 import type { SessionRequestFailure } from './monitoring/service-requests.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import type { SessionContext } from './session-context.ts';
@@ -16,11 +16,11 @@ import { writeReceipts, writeRefusal } from './write-answers.ts';
 export class ReplyHandler {
   readonly #context: SessionContext;
   readonly #life: SessionLife;
-  readonly #handshake: Handshake;
+  readonly #handshake: SessionHandshake;
   /** The token of the first request that the broker has refused; Infinity: it has refused none. */
   #refusedToken = Infinity;
 
-  constructor(context: SessionContext, life: SessionLife, handshake: Handshake) {
+  constructor(context: SessionContext, life: SessionLife, handshake: SessionHandshake) {
     this.#context = context;
     this.#life = life;
     this.#handshake = handshake;

@@ -1,7 +1,7 @@
 import { findFailedDelivery } from './deliveries/failed-delivery.ts';
 import { closedByBroker } from './broker-refusals.ts';
 import { FrameError, invalidFrame } from './frame-error.ts';
-import { Handshake } from './handshake.ts';
+import { SessionHandshake } from './session-handshake.ts';
 import { mayPassWithMaster, retryWithMaster } from './master-lookup.ts';
 import { ReplyHandler } from './reply-handler.ts';
 import { SendHandler } from './send/send-handler.ts';
@@ -31,8 +31,8 @@ import type { SessionBroker } from './names/host-broker.ts';
  * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. An ERROR ends the session, unless
  * CONNECT had `on-refusal:continue` and the refused frame has a receipt.
  *
- * This class passes each frame and effect to the part that handles it. `Handshake` admits the client, the handlers of
- * the commands make requests, `ReplyHandler` answers them, and `SessionLife` has the phases and ends the session.
+ * This class passes each frame and effect to the part that handles it. `SessionHandshake` admits the client, the
+ * handlers of the commands make requests, and `ReplyHandler` answers them. `SessionLife` has the phases.
  */
 export class Session {
   readonly context: SessionContext;
@@ -42,7 +42,7 @@ export class Session {
   readonly #options: SessionOptions;
   readonly #sending: SendHandler;
   readonly #life: SessionLife;
-  readonly #handshake: Handshake;
+  readonly #handshake: SessionHandshake;
   readonly #replies: ReplyHandler;
   /** A refused frame waits for what the master knows: see `#refuseOrRetry`. */
   #asksMaster = false;
@@ -56,7 +56,7 @@ export class Session {
     this.#sending = new SendHandler(context, this.subscribing);
     this.transacting = new TransactionHandler(context);
     this.#life = new SessionLife(context, this.settlements, this.subscribing);
-    this.#handshake = new Handshake(context, options, this.#life);
+    this.#handshake = new SessionHandshake(context, options, this.#life);
     this.#replies = new ReplyHandler(context, this.#life, this.#handshake);
   }
 

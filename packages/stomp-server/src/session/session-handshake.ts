@@ -13,7 +13,7 @@ import { findSessionRefusal } from './subscribe/subscribe-plan.ts';
  * Leads a session from CONNECT to CONNECTED: `connect`, then `completeLogin`, and then `completeClaim` if the client has
  * a client-id. Each step can end the session instead.
  */
-export class Handshake {
+export class SessionHandshake {
   /** The generation of the permissions with which the session was last checked: first here, then by `Session`. */
   checkedGeneration = 0;
   readonly #context: SessionContext;
