@@ -310,7 +310,7 @@ export class SimCluster {
       // them all.
       node.appliedSettings.follow({
         putInForce: () => {},
-        check: () => ({ node: options.node, problems: [], localKeys: [] }),
+        check: () => ({ node: options.node, problems: [], localKeys: [], hasLocalLogins: false, prevailingUsers: [] }),
         propose: () => null,
       });
       this.sessions.attachments(node.broker);

@@ -14,7 +14,7 @@ const answerMs = 120_000;
  */
 const slowLineCharactersPerMs = 10;
 
-interface BlockAnswer {
+export interface BlockAnswer {
   readonly messages: number;
   readonly settings?: ChangeResult;
 }
@@ -49,15 +49,11 @@ export class BlockSender {
     return (await this.#send(true)).messages;
   }
 
-  /** Like `end`, and replaces the settings of the broker just before. The answer of version 0.5 or earlier has no `settings`. */
+  /** Like `end`, and replaces the settings of the broker just before. */
   async endWithSettings(lines: string, settings: object): Promise<BlockAnswer> {
     this.#text += lines;
     await this.#send(false);
-    return this.#send(true, { settings }).catch((error: Error) => {
-      if (!error.message.includes('settings: unknown key')) throw error;
-      this.#number--;
-      return this.#send(true);
-    });
+    return this.#send(true, { settings });
   }
 
   async #send(last: boolean, more: object = {}): Promise<BlockAnswer> {

@@ -3,12 +3,13 @@ import { defaultHost, isText, plainName } from '@lockstep/kernel';
 
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter, readLines } from '@lockstep/node';
-import { CommandError, exitCodes, jsonText, printError } from '@lockstep/platform/program';
+import { jsonText, printError } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { confirmPlan, mayAsk, needsConfirmation, printChange, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
+import type { BlockAnswer } from './block-sender.ts';
 import { checkExport, isDamagedExport, refuseHostRemoval } from './offline/check-export.ts';
 import type { CheckedExport, CheckExportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
@@ -57,18 +58,14 @@ export async function importIntoRunning(
   };
   const blocks = new BlockSender(ports);
   const closingLine = await sendExport(checked, flags, blocks, ports);
-  const answer =
+  const answer: BlockAnswer =
     change === null ? { messages: await blocks.end(closingLine) } : await blocks.endWithSettings(closingLine, change);
-  const { messages } = answer;
+  const { messages, settings: changed } = answer;
   if (!quiet)
     ports.print(
       `${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`,
     );
   warnOfLeftOut(checked, messages, ports);
-  const changed =
-    settings === null
-      ? undefined
-      : (answer.settings ?? (await requestChange('/api/v1/settings', settings, flags).catch(warnOfImported)));
   if (quiet) ports.print(jsonText({ file, messages, damages, ...describeChange(settings?.document, changed) }));
   else if (changed !== undefined) printChange(changed, flags);
 }
@@ -203,18 +200,4 @@ async function checkHostRemovals({ differences }: ChangeResult, flags: ImportRun
   const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts')) as readonly ListedHost[];
   const used = hosts.find(({ name, messages }) => messages > 0 && removed.some((one) => one.name === name));
   if (used !== undefined) throw refuseHostRemoval(used.name, used.messages);
-}
-
-/**
- * Handles a failed change of the settings at a node of version 0.5 or earlier. Such a node gets the settings only after
- * the last block, so the messages are already imported. Unlike other failed imports, this import must not be repeated.
- */
-function warnOfImported(error: unknown): never {
-  if (!(error instanceof CommandError)) throw error;
-  const remedy = 'run `lockstep settings apply` with the file';
-  throw new CommandError(
-    exitCodes.failed,
-    `${error.message}\nthe messages are imported, and another import would double them: ${remedy}`,
-    error,
-  );
 }

@@ -110,14 +110,11 @@ async function countPresent(
   const counts = new Map<string, number>();
   try {
     for (const name of new Set([inHostOf(queue, scheduleQueue), queue])) {
-      // A node of version 0.6 lists the messages of a forward queue only in a backup of all queues.
-      const query = isForwardQueue(name) ? '' : `?queue=${encodeURIComponent(name)}`;
-      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup${query}`);
+      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup?queue=${encodeURIComponent(name)}`);
       const reader = new ExportFileReader();
       for await (const line of readLines(body)) {
         const item = reader.parseLine(line);
         if (item === null || !('body' in item)) continue;
-        if (isForwardQueue(name) && selectForQueue(name, item.queue, item) === null) continue;
         const key = fingerprintOf(item, isScheduleQueue(name));
         counts.set(key, (counts.get(key) ?? 0) + 1);
       }

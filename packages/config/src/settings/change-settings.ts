@@ -170,7 +170,7 @@ async function planChange(
   const links = differences.length === 0 ? [] : ((await node.services.links.list()) ?? []);
   warnings.push(...findLinkWarnings(before, after, links));
   for (const id of differences.length === 0 ? [] : missing.filter((one) => !review.missing.includes(one)))
-    warnings.push(`the effect lacks the clients of node ${id}, which is too old or too busy to describe them`);
+    warnings.push(`the effect lacks the clients of node ${id}, which is too busy to describe them`);
   return {
     document: text,
     ...hosts,
@@ -266,7 +266,7 @@ async function reviewChange(node: SettingsNode, request: ChangeRequest, change: 
     before: old,
     after: document,
     isSingleEntry: request.kind === 'entry',
-    withoutLocalLogins: [...items.filter((check) => !hasLocalLogins(check)).map((check) => check.node), ...missing],
+    withoutLocalLogins: [...items.filter((check) => !check.hasLocalLogins).map((check) => check.node), ...missing],
   });
   if (openings.length > 0 && !request.allowOpen) throw new SettingsRefusal('refused', explainOpenings(openings));
   const changesUsers = differences.some(({ section }) => section === 'users');
@@ -275,7 +275,6 @@ async function reviewChange(node: SettingsNode, request: ChangeRequest, change: 
     ...items.flatMap((check) => findOverride(check, change)),
     ...witnesses.flatMap((check) => findOverride({ ...check, localKeys: [] }, change)),
   ];
-  const older = items.filter((check) => changesUsers && check.localKeys.includes('users') && !check.prevailingUsers);
   return {
     problems: items.flatMap((check) => findProblems(check, request.kind === 'adoption' ? [] : differences, document)),
     openings: openings.map((opening) => opening.replace(/^it /, 'the change ')),
@@ -286,21 +285,14 @@ async function reviewChange(node: SettingsNode, request: ChangeRequest, change: 
         (one) =>
           `node ${one.node} overrides the change with ${describeEntries(one)} of its own: delete that from its file, and reload the node`,
       ),
-      ...older.map(
-        (check) => `node ${check.node} has local users, and is too old to say whether they override the change`,
-      ),
       ...missing.map((id) => `node ${id} does not answer, so its file and its secrets were not checked`),
     ],
   };
 }
 
-function hasLocalLogins(check: SettingsCheck): boolean {
-  return check.hasLocalLogins ?? check.localKeys.some((key) => key === 'users' || key === 'ldap' || key === 'oidc');
-}
-
 function findOverride(check: SettingsCheck, { document, differences }: PlannedChange): FileOverride[] {
   const names = new Set(differences.filter(({ section }) => section === 'users').map(({ name }) => name));
-  const users = (check.prevailingUsers ?? []).filter((name) => names.has(name));
+  const users = check.prevailingUsers.filter((name) => names.has(name));
   const keys = changedLocalKeys(check, differences).filter((key) => !Object.hasOwn(document, key));
   return users.length + keys.length === 0 ? [] : [{ node: check.node, users, keys }];
 }

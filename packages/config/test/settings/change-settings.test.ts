@@ -9,7 +9,10 @@ t.test('the groups of an issuer count as administrators only if they are not res
   // administrators.
   const settings = {
     readForChange: async () => ({ revision: 0, changes: '', document: '{}' }),
-    check: async () => ({ items: [{ node: 'a', problems: ['passed'], localKeys: [] }], missing: [] }),
+    check: async () => ({
+      items: [{ node: 'a', problems: ['passed'], localKeys: [], hasLocalLogins: false, prevailingUsers: [] }],
+      missing: [],
+    }),
   };
   const change = (admin: string, except: readonly string[]): Promise<unknown> =>
     changeSettings({ services: { settings } } as never, { local: () => local } as never, {

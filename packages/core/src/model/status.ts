@@ -6,7 +6,7 @@ import type { QueueAccount } from './queue-account.ts';
 
 /** A delivery fails with a NACK that neither releases nor postpones it, with a timeout, or with a lost connection. */
 export interface QueueFailures {
-  /** The failures that this process has seen as the master. Absent: none, or an older node has answered. */
+  /** The failures that this process has seen as the master. Absent: none. */
   readonly failedDeliveries?: number;
   /** Only the master knows them. Absent: there are none. */
   readonly recentFailures?: RecentFailures;
@@ -22,7 +22,7 @@ export interface QueueStatus extends TrafficRates, QueueFailures {
   readonly consumers: number;
   /** Delivered and not acknowledged. */
   readonly unsettled: number;
-  /** Messages that are not due yet; every node knows them. Absent: there are none, or an older node has answered. */
+  /** Messages that are not due yet; every node knows them. Absent: there are none. */
   readonly delayed?: number;
   /** An operator has paused the delivery of its messages. */
   readonly paused: boolean;

@@ -101,7 +101,7 @@ export interface MessageView {
    * `set-aside`: its record could not be read.
    */
   readonly state: HolderDetails['state'];
-  /** When a delayed message is due. Absent: it is due, or an older master has answered. */
+  /** When a delayed message is due. Absent: it is due. */
   readonly dueMs?: number;
   /** The headers with which it would be delivered. Of repeated headers only the first one counts. */
   readonly headers: Readonly<Record<string, string>>;
@@ -229,7 +229,7 @@ export interface CloseRequest {
   readonly forget?: string | null;
 }
 
-/** What a backup contains. By default, that is all messages. A node of version 0.5 or earlier ignores both fields. */
+/** What a backup contains. By default, that is all messages. */
 export interface BackupContent {
   /** Also the saved state. */
   readonly state?: boolean | undefined;

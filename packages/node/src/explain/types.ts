@@ -123,7 +123,7 @@ export interface NodeSubscription {
   readonly session: string;
   /** Address of the client, `host:port`. */
   readonly client: string | null;
-  /** Absent if the client has none, and in the answers of older nodes. */
+  /** Absent if the client has none. */
   readonly user?: string;
   readonly clientId?: string;
   /** Absent: STOMP. */

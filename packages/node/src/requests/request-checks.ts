@@ -265,8 +265,8 @@ export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsChec
   node: isNodeId,
   problems: isTexts,
   localKeys: isTexts,
-  hasLocalLogins: orAbsent(isFlag),
-  prevailingUsers: orAbsent(isTexts),
+  hasLocalLogins: isFlag,
+  prevailingUsers: isTexts,
 });
 
 const isRuleLists = arrayOf(arrayOf(withSomeFields<DestinationRule>({ match: isText })));

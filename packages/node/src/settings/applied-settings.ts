@@ -16,13 +16,10 @@ export interface SettingsCheck {
   readonly problems: readonly string[];
   /** Keys of the broker's settings that the node's own configuration sets. */
   readonly localKeys: readonly string[];
-  /** Whether that configuration has users, a directory or an issuer. Versions before 0.4 do not say. */
-  readonly hasLocalLogins?: boolean;
-  /**
-   * The users in the node's own configuration that the document lacks, or has with other values. Versions before 0.4 do
-   * not say.
-   */
-  readonly prevailingUsers?: readonly string[];
+  /** Whether that configuration has users, a directory or an issuer. */
+  readonly hasLocalLogins: boolean;
+  /** The users in the node's own configuration that the document lacks, or has with other values. */
+  readonly prevailingUsers: readonly string[];
 }
 
 /** The program that runs the node. It interprets the documents. */

@@ -124,7 +124,7 @@ export interface NodeUsage {
   readonly uptimeMs: number;
 }
 
-/** What a node reports about its process. Witnesses and earlier versions report nothing. */
+/** What a node reports about its process. A witness reports nothing. */
 export interface ProcessDetails {
   readonly usage?: NodeUsage;
   /** Absent if the node has no admin port. */

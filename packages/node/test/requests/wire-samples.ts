@@ -153,7 +153,7 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     to: 'node',
     args: ['{}'],
     request: '{"settings":{"check":"{}"}}',
-    reply: '[{"node":"b","problems":[],"localKeys":["users"]}]',
+    reply: '[{"node":"b","problems":[],"localKeys":["users"],"hasLocalLogins":true,"prevailingUsers":[]}]',
   },
   confirmSettings: { to: 'node', args: [1], request: '{"settings":{"confirm":1}}', reply: '[true]' },
   previewSettings: {
