@@ -15,21 +15,22 @@ import { Option, print, wholeNumber } from '../shared/command-line.ts';
 import { median } from '../shared/statistics.ts';
 import { Table } from '../shared/table.ts';
 
-const loads = ['many', 'single', 'batches', 'relay', 'request'];
+const loads = ['many', 'single', 'batches', 'relay', 'request', 'requests'];
 const { only, runs, seconds, warmUp, bytes, nodes, peers } = measurement(
   'jms',
-  `One Java program with ActiveMQ's client sends persistent texts. It needs Java 17 and Maven. The brokers take turns.
+  `One Java program with ActiveMQ's client sends persistent texts with four properties. It needs Java 17 and Maven. The brokers take turns.
   many      16 producers that wait for each send, and 16 consumers
   single    one such producer, and one consumer
   batches   one producer and one consumer, with transactions of 100
   relay     one worker that takes a message and sends one in each transaction
-  request   one requester that waits for each reply, and one responder`,
+  request   one requester that waits for each reply, and one responder
+  requests  16 such requesters, and 16 responders`,
 )
   .addOption(new Option('--only <names...>', 'the loads').choices(loads).default(loads))
   .option('--runs <n>', 'runs of each load', wholeNumber, 5)
   .option('--seconds <n>', 'duration of a run', wholeNumber, 2)
   .option('--warm-up <seconds>', 'duration of the run that precedes them', wholeNumber, 10)
-  .option('--bytes <n>', 'size of a text', wholeNumber, 256)
+  .option('--bytes <n>', 'size of a text', wholeNumber, 1024)
   .addOption(new Option('--nodes <n...>', "Lockstep's nodes").choices(['1', '3']).default(['1', '3']))
   .option('--peers', 'also measure ActiveMQ Classic and Artemis', false)
   .parse()

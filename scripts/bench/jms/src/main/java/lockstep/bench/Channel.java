@@ -1,6 +1,6 @@
 package lockstep.bench;
 
-/** One connection with one session. Its messages are persistent texts of one size. */
+/** One connection with one session. Its messages are persistent texts with four properties. */
 interface Channel {
   /** Outside a transaction, returns when the broker has stored the message. */
   void send(String queue) throws Exception;

@@ -17,6 +17,7 @@ final class JmsChannel implements Channel {
   private final MessageProducer producer;
   private MessageConsumer consumer;
   private TemporaryQueue replyQueue;
+  private long sent;
 
   JmsChannel(String uri, String body, boolean isTransacted) throws JMSException {
     this.body = body;
@@ -26,9 +27,18 @@ final class JmsChannel implements Channel {
     producer = session.createProducer(null);
   }
 
+  private Message createMessage() throws JMSException {
+    Message message = session.createTextMessage(body);
+    message.setStringProperty("region", "europe");
+    message.setIntProperty("amount", 250);
+    message.setLongProperty("order", ++sent);
+    message.setBooleanProperty("urgent", false);
+    return message;
+  }
+
   @Override
   public void send(String queue) throws JMSException {
-    producer.send(session.createQueue(queue), session.createTextMessage(body));
+    producer.send(session.createQueue(queue), createMessage());
   }
 
   @Override
@@ -37,7 +47,7 @@ final class JmsChannel implements Channel {
       replyQueue = session.createTemporaryQueue();
       consumer = session.createConsumer(replyQueue);
     }
-    Message request = session.createTextMessage(body);
+    Message request = createMessage();
     request.setJMSReplyTo(replyQueue);
     producer.send(session.createQueue(queue), request);
     consumer.receive();
@@ -52,7 +62,7 @@ final class JmsChannel implements Channel {
   public boolean receive() throws JMSException {
     Message message = consumer.receive(Loads.IDLE_MS);
     if (message != null && message.getJMSReplyTo() != null) {
-      producer.send(message.getJMSReplyTo(), session.createTextMessage(body));
+      producer.send(message.getJMSReplyTo(), createMessage());
     }
     return message != null;
   }

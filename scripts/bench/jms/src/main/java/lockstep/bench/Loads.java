@@ -41,7 +41,8 @@ public final class Loads {
       case "single" -> addPairs(1, 1);
       case "batches" -> addPairs(1, 100);
       case "relay" -> addRelay();
-      case "request" -> addRequester();
+      case "request" -> addRequesters(1);
+      case "requests" -> addRequesters(16);
       default -> throw new IllegalArgumentException("there is no load " + load);
     }
   }
@@ -98,10 +99,12 @@ public final class Loads {
     }
   }
 
-  private void addRequester() throws Exception {
-    addConsumer(1);
-    Channel requester = open(false);
-    addProducer(1, () -> requester.request(queue));
+  private void addRequesters(int count) throws Exception {
+    for (int i = 0; i < count; i++) {
+      addConsumer(1);
+      Channel requester = open(false);
+      addProducer(1, () -> requester.request(queue));
+    }
   }
 
   /** One worker sends a new message to its queue for each that it takes, and so never runs dry. */

@@ -9,11 +9,12 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Scanner;
+import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** A channel over STOMP that writes and waits at the same points as the JMS client. */
+/** A channel over STOMP that has the JMS client's headers, and waits at the same points. */
 final class StompChannel implements Channel {
   private final String body;
   private final boolean isTransacted;
@@ -21,6 +22,8 @@ final class StompChannel implements Channel {
   private final BlockingQueue<String> messages = new LinkedBlockingQueue<>();
   private final BlockingQueue<String> answers = new LinkedBlockingQueue<>();
   private final List<String> received = new ArrayList<>();
+  private final String idPrefix = "ID\\c" + UUID.randomUUID() + "\\c1\\c1\\c";
+  private long sent;
   private boolean hasBegun;
   private boolean awaitsReplies;
 
@@ -47,12 +50,23 @@ final class StompChannel implements Channel {
   }
 
   private void sendTo(String destination, String headers) throws Exception {
-    String head = "SEND\ndestination:" + destination + "\npersistent:true\n" + headers;
+    String id = idPrefix + ++sent;
+    String head =
+        "SEND\ndestination:"
+            + destination
+            + "\npersistent:true\ntimestamp:"
+            + System.currentTimeMillis()
+            + "\njms-id:"
+            + id
+            + "\nregion:europe\namount:250\nurgent:false\norder:"
+            + sent
+            + "\njms-types:amount=int,order=long,urgent=boolean\n"
+            + headers;
     if (isTransacted) {
       begin();
       write(head + "transaction:t\n\n" + body + "\0");
     } else {
-      ask(head, body);
+      ask(head + "duplicate-id:" + id + "\n", body);
     }
   }
 
