@@ -1,13 +1,16 @@
 import { isDecidedByOperator, isUndecided, withoutRoute } from '@lockstep/core';
 import type { BranchView, Replica } from '@lockstep/core';
 import { withoutTemporarySecrets } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
+import { catchUpWithMaster } from './catch-up.ts';
 import type { QueueWork } from './queue-work.ts';
 import type { BranchDecision, BranchOutcome, XaBranchView } from './types.ts';
 
 export interface BranchServicePorts {
-  readonly broker: { readonly replica: Pick<Replica, 'branches'> };
+  readonly clock: Clock;
+  readonly broker: { readonly replica: Pick<Replica, 'applied' | 'branches'> };
   readonly requests: NodeRequests;
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
 }
@@ -45,8 +48,11 @@ export class BranchService {
     return this.#ports.broker.replica.branches.listUnfinished().map(toView);
   }
 
+  /** Answers when this node's `list` shows the decision, unless the node lags far behind. */
   async decide(decision: BranchDecision): Promise<BranchOutcome> {
-    return (await this.#ports.requests.decideBranch.ask(decision)).reply ?? notMaster;
+    const outcome = (await this.#ports.requests.decideBranch.ask(decision)).reply ?? notMaster;
+    if (outcome.done) await catchUpWithMaster(this.#ports);
+    return outcome;
   }
 
   /** Runs on the master. The branch's manager may decide it at the same time, so the result is read from the state. */

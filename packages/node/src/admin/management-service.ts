@@ -15,11 +15,12 @@ import type {
   ScheduleSearch,
   StatusReader,
 } from '@lockstep/core';
-import { hostOf, isDurableQueue, isNamedQueue, isNamedTopic, isTopic, scheduleQueue, sleep } from '@lockstep/kernel';
+import { hostOf, isDurableQueue, isNamedQueue, isNamedTopic, isTopic, scheduleQueue } from '@lockstep/kernel';
 import type { Clock, Logger, LogPosition } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
+import { catchUpWithMaster } from './catch-up.ts';
 import type { ClientService } from './client-service.ts';
 import { FollowedNames } from './followed-names.ts';
 import { queuePages } from './queue-pages.ts';
@@ -51,8 +52,6 @@ const batchMessagesMax = 256;
 const batchBytesMax = 1024 * 1024;
 /** The chunks of queues, or the schedules, that a search passes in a turn. */
 const stepsPerTurn = 1000;
-const catchUpMsMax = 5000;
-const pollMs = 5;
 const namesPerPage = 2000;
 
 const failureCodes: Readonly<Record<QueueAdminRefusal['why'], ManagementFailure['code']>> = {
@@ -121,13 +120,7 @@ export class ManagementService implements ManagementSource {
   }
 
   async findScheduled(search: ScheduleSearch): Promise<AsyncIterable<readonly ScheduledMessage[]> | null> {
-    const { clock, broker, requests } = this.#ports;
-    const { reply: position } = await requests.appliedPosition.ask();
-    if (position === undefined) return null;
-    for (const endMs = clock.monotonicMs() + catchUpMsMax; broker.replica.applied < position;) {
-      if (clock.monotonicMs() > endMs) return null;
-      await sleep(clock, pollMs);
-    }
+    if (!(await catchUpWithMaster(this.#ports))) return null;
     return this.#readInBatches(search);
   }
 

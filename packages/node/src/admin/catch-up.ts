@@ -1,0 +1,25 @@
+import type { Replica } from '@lockstep/core';
+import { sleep } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
+
+import type { NodeRequests } from '../requests/node-requests.ts';
+
+export interface CatchUpPorts {
+  readonly clock: Clock;
+  readonly broker: { readonly replica: Pick<Replica, 'applied'> };
+  readonly requests: Pick<NodeRequests, 'appliedPosition'>;
+}
+
+const catchUpMsMax = 5000;
+const pollMs = 5;
+
+/** Waits until this node has applied all that the master has applied now. False: no master answers, or the node lags. */
+export async function catchUpWithMaster({ clock, broker, requests }: CatchUpPorts): Promise<boolean> {
+  const { reply: position } = await requests.appliedPosition.ask();
+  if (position === undefined) return false;
+  for (const endMs = clock.monotonicMs() + catchUpMsMax; broker.replica.applied < position;) {
+    if (clock.monotonicMs() > endMs) return false;
+    await sleep(clock, pollMs);
+  }
+  return true;
+}
