@@ -77,7 +77,7 @@ try {
   const columns = systems.flatMap((system) =>
     Object.entries(system.uris).map(([name, uri]) => ({ system, name, uri })),
   );
-  const table = new Table([['load', 7], ...columns.map(({ name }) => [name, 16] as const)], 1);
+  const table = new Table([['load', 8], ...columns.map(({ name }) => [name, 16] as const)], 1);
   print(`messages a second, and in brackets the broker's CPU time for each in µs\n\n${table.head()}`);
   for (const load of only) {
     for (const { system, uri } of columns) await measureRun(system, uri, load, warmUp);

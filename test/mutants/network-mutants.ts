@@ -176,8 +176,8 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   broken('a link drops the mark of a redelivery', quiet, {
     file: 'core/build/src/master/links/master-outgoing-port.js',
-    from: 'wasReturned ||',
-    to: '',
+    from: 'const wasReturned = ',
+    to: 'const wasReturned = false && ',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
     file: 'core/build/src/master/links/incoming-unstored.js',
