@@ -1,4 +1,4 @@
-/** XA transactions whose connections stay up. `xa.test.ts` has the failures, in which ActiveMQ is no model. */
+/** XA transactions whose connections stay up. `xa.test.ts` has the failures, which ActiveMQ handles wrongly. */
 import { nextMessage, nextText, textsBefore } from '../jms-client.ts';
 import { untilBuffered } from '../worker.ts';
 import { ServerSessions, XaSession } from '../xa-session.ts';

@@ -31,6 +31,7 @@ export interface JmxBean {
 const domain = 'org.apache.activemq';
 /** `lockstep convert` cuts the name of a broker to this length. */
 const convertedLengthMax = 56;
+const specialCharacters = /[^A-Za-z0-9]/g;
 
 /** The keys that follow those of the broker. Null stands for a value that differs from bean to bean. */
 type Keys<Value = string> = Readonly<Record<string, string | Value>>;
@@ -178,7 +179,8 @@ function referencesTo(beans: AsyncIterable<JmxBean>): LazyJson {
  */
 function chooseBrokerName(glob: string, id: string): string | null {
   if (hasGlob(glob)) return [id, 'localhost'].find((name) => matchesGlob(glob, name)) ?? null;
-  const [asked, own] = [glob, id].map((name) => name.replace(/[^A-Za-z0-9]/g, ''));
-  const isConverted = own !== '' && (id.length === convertedLengthMax ? asked!.startsWith(own!) : asked === own);
+  const asked = glob.replace(specialCharacters, '');
+  const own = id.replace(specialCharacters, '');
+  const isConverted = own !== '' && (id.length === convertedLengthMax ? asked.startsWith(own) : asked === own);
   return glob === id || glob === 'localhost' || isConverted ? glob : null;
 }

@@ -33,7 +33,8 @@ function formatAmounts(amounts: XaBranchView['sent']): string {
 }
 
 export async function decideBranch(command: BranchCommand, id: string, flags: StatusFlags): Promise<void> {
-  const [url, path] = [adminUrlOf(flags), `/api/v1/xa/${encodeURIComponent(id)}`];
+  const url = adminUrlOf(flags);
+  const path = `/api/v1/xa/${encodeURIComponent(id)}`;
   const outcome = await (command === 'forget'
     ? askAdmin(url, 'DELETE', path)
     : askAdmin(url, 'POST', `${path}/${command}`));

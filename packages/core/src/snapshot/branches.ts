@@ -101,7 +101,8 @@ export class BranchItemReader {
   }
 
   #readHeld(input: ByteReader): void {
-    const [from, queue] = [input.number(), this.#names.read(input)];
+    const from = input.number();
+    const queue = this.#names.read(input);
     if (from === 0) this.#held.push({ queue, positions: [] });
     const positions = this.#held.at(-1)?.positions;
     assert(positions?.length === from, 'the snapshot lacks held messages of a branch');
@@ -109,7 +110,8 @@ export class BranchItemReader {
   }
 
   #readBranch(input: ByteReader): void {
-    const [status, mayHaveSent] = [readStatus(input), input.byte() === 1];
+    const status = readStatus(input);
+    const mayHaveSent = input.byte() === 1;
     const head = { status, mayHaveSent, position: input.number(), preparedMs: input.number() };
     const names = { host: input.text(), login: input.text(), xid: input.text(), sender: input.text() };
     this.#branches.add({ ...head, ...names, sends: this.#sends, held: this.#held });

@@ -72,7 +72,8 @@ export class OwnBranches {
   }
 
   #remove(session: EdgeSession, order: BranchOrder): void {
-    const [ofSession, key] = [this.#bySession.get(session), branchKeyOf(order)];
+    const ofSession = this.#bySession.get(session);
+    const key = branchKeyOf(order);
     this.#senders.delete(ofSession?.get(key)?.position ?? 0);
     ofSession?.delete(key);
   }

@@ -140,7 +140,8 @@ export class OverdueDeliveries {
       const part = positions.slice(from, from + returnedMax);
       const out = new ByteWriter(0);
       writeSettleHead(out);
-      const [counted, others] = [part.filter(counts), part.filter((position) => !counts(position))];
+      const counted = part.filter(counts);
+      const others = part.filter((position) => !counts(position));
       this.#writer.write(out, { destination, outcome: 'timeout' }, counted, consumer);
       this.#writer.write(out, { destination, outcome: 'return' }, others, consumer);
       commands.push(out.view(0, out.length));

@@ -22,7 +22,8 @@ export function writeBranchOrder(out: ByteWriter, order: LoggedBranchOrder): voi
 }
 
 export function readBranchOrder(input: ByteReader): LoggedBranchOrder {
-  const [action, timeMs] = [readBranchAction(input), input.number()];
+  const action = readBranchAction(input);
+  const timeMs = input.number();
   return { action, timeMs, host: input.text(), login: input.text(), xid: input.text(), sender: input.text() };
 }
 

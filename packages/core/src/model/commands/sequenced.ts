@@ -38,7 +38,8 @@ export function sourcesOf(record: Uint8Array): readonly number[] {
   if (type !== commandType.fire && type !== commandType.copy && type !== commandType.branchSend) return [];
   const input = new ByteReader();
   input.start(record, 2);
-  const [first, second] = [input.number(), input.number()];
+  const first = input.number();
+  const second = input.number();
   if (type === commandType.branchSend) return [second];
   return [type === commandType.copy ? second : 0, first].filter((position) => position > 0);
 }

@@ -16,7 +16,7 @@ import type { Branch, Branches } from './branches.ts';
 
 /**
  * Applies the commands of two-phase commit. An action that does not fit the branch's status has no effect, so each can
- * be repeated. Whoever has asked reads the result from the status.
+ * be repeated. The requester reads the result from the status.
  */
 export class BranchCommands {
   readonly #state: ReplicatedState;
