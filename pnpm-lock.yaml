@@ -116,9 +116,6 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
-      '@lockstep/federation':
-        specifier: workspace:*
-        version: link:../federation
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../kernel
@@ -254,9 +251,6 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
-      '@lockstep/federation':
-        specifier: workspace:*
-        version: link:../federation
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../kernel

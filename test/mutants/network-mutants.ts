@@ -1,12 +1,12 @@
 import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const demand = 'federation/build/src/demand/network-demand.js';
-const masterLinks = 'federation/build/src/master/master-links.js';
+const demand = 'core/build/src/master/links/demand/network-demand.js';
+const masterLinks = 'core/build/src/master/links/master-links.js';
 const commands = 'core/build/src/state/links/link-commands.js';
 const recovery = 'core/build/src/state/links/link-recovery.js';
 const port = 'core/build/src/master/links/master-link-port.js';
-const incoming = 'core/build/src/master/links/master-incoming-port.js';
+const incoming = 'core/build/src/master/links/transfers/transfer-writer.js';
 
 /** The last statement before a new master's links begin. */
 const opening = 'port.connect(context.remoteDemand, (message) => unstored.send(message));';
@@ -102,7 +102,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     ),
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {
-    file: 'core/build/src/master/links/transfer-admission.js',
+    file: 'core/build/src/master/links/transfers/transfer-admission.js',
     from: 'addressees.includesThisBroker && isTopic(message.destination)',
     to: 'false',
   }),
@@ -112,7 +112,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: 'false',
   }),
   broken('a link that is down ends the interests behind it', outages, {
-    file: 'federation/build/src/routing/interest-synchronizer.js',
+    file: 'core/build/src/master/links/routing/interest-synchronizer.js',
     from: 'return !durable && unreachableMs >= this.#holdMs;',
     to: 'return true;',
   }),
@@ -124,15 +124,15 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'a series continues with a restored broker',
     restores,
-    after('federation/build/src/link/outgoing-messages.js', 'mustEnd(series, peer) {', 'return false;'),
+    after('core/build/src/master/links/protocol/outgoing-messages.js', 'mustEnd(series, peer) {', 'return false;'),
   ),
   broken('a message never returns to a broker on its path', quiet, {
-    file: 'federation/build/src/routing/message-router.js',
+    file: 'core/build/src/master/links/routing/message-router.js',
     from: 'if (visits === 0)',
     to: 'if (visits > 0) return Infinity; else',
   }),
   broken('new credit of a link resumes no queue', quiet, {
-    file: 'federation/build/src/master/demand-exchange.js',
+    file: 'core/build/src/master/links/demand/demand-exchange.js',
     from: 'remoteDemand.resume(creditKey, name);',
     to: '',
   }),
@@ -145,7 +145,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     'a link does not return to the topic messages that it has passed over',
     { ...outages, shape: 'ring' },
     {
-      file: 'federation/build/src/master/forward-cursor.js',
+      file: 'core/build/src/master/links/topics/forward-cursor.js',
       from: 'this.from = Math.min(this.from, first.position);',
       to: ';',
     },
@@ -175,12 +175,12 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: "item.destination, 'acknowledged'",
   }),
   broken('a link drops the mark of a redelivery', quiet, {
-    file: 'core/build/src/master/links/master-outgoing-port.js',
+    file: 'core/build/src/master/links/transfers/transfer-reader.js',
     from: 'const wasReturned = ',
     to: 'const wasReturned = false && ',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
-    file: 'core/build/src/master/links/incoming-unstored.js',
+    file: 'core/build/src/master/links/topics/incoming-unstored.js',
     from: 'Math.max(this.#lastStoredPosition, this.#lastInterestPosition)',
     to: 'this.#lastInterestPosition',
   }),

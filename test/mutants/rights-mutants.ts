@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 const file = 'security/build/src/decide-access.js';
 const rules = 'security/build/src/permission-rules.js';
 const sendPlan = 'stomp-server/build/src/session/send/send-plan.js';
-const creditWatch = 'federation/build/src/master/credit-watch.js';
+const creditWatch = 'core/build/src/master/links/demand/credit-watch.js';
 
 /** The generator is imported when it runs, after the edits apply. */
 function trialWith(forms?: readonly string[]): NonNullable<Mutant['trial']> {

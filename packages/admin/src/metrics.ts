@@ -11,8 +11,7 @@ import {
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
 import { DestinationPattern, leaveReasons } from '@lockstep/core';
-import type { Access, QueueAccount, QueueStatus } from '@lockstep/core';
-import type { LinkDetails } from '@lockstep/federation';
+import type { Access, LinkDetails, QueueAccount, QueueStatus } from '@lockstep/core';
 import type {
   Alarm,
   ConnectionView,

@@ -1,5 +1,4 @@
-import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
-import { LinkFilter } from '@lockstep/federation';
+import { DestinationIndex, DestinationPattern, hasWildcard, LinkFilter, parsePolicyPattern } from '@lockstep/core';
 import {
   aliasTargetOf,
   allVirtualTopics,

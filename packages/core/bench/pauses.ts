@@ -1,8 +1,11 @@
 // How long each step with a deep backlog keeps the event loop: `pnpm --filter @lockstep/core pauses [messages] [queues]`
 // CPU time of the process, so that it can be told on a machine with other work; the collector's threads are in it.
 import type { LogPosition, SessionId } from '@lockstep/kernel';
-import { Broker, defaultBrokerOptions } from '@lockstep/core';
-import type { BrokerEffect, LiveRecords, CommandLog } from '@lockstep/core';
+import { Broker } from '../src/broker.ts';
+import { defaultBrokerOptions } from '../src/model/options.ts';
+import type { BrokerEffect } from '../src/model/effects.ts';
+import type { LiveRecords } from '../src/model/live-records.ts';
+import type { CommandLog } from '../src/master/proposer.ts';
 
 const messages = Number(process.argv[2] ?? 1_000_000);
 const queues = Number(process.argv[3] ?? 1);

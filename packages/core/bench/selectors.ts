@@ -1,7 +1,7 @@
 // What one evaluation of a selector costs, and the reading of one. `pnpm --filter @lockstep/core selectors`
 import { Bench } from 'tinybench';
-import { parseSelector, Selector } from '@lockstep/core';
-import type { PropertySource } from '@lockstep/core';
+import { parseSelector, Selector } from '../src/model/selector/selector.ts';
+import type { PropertySource } from '../src/model/selector/values.ts';
 
 /** Headers already decoded: what remains is the selector's own cost and a look-up for each name. */
 class Headers implements PropertySource {

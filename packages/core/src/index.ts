@@ -169,44 +169,60 @@ export type {
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';
-export type { DeadLetterHome, ForwardingTarget, ForwardedMessage } from './links/forwarded-message.ts';
-export type {
-  ForwardPort,
-  ForwardQueue,
-  LinkOverflow,
-  RemoteBacklog,
-  OversizedMessages,
-  QueueOnLink,
-  RemoteConsumer,
-  RemoteDemandSource,
-  UnstoredMessage,
-  WaitingForward,
-  LinkPort,
-  OutgoingPort,
-  OfferedMessage,
-  LocalDemand,
-  ChosenLinkCredit,
-} from './links/link-port.ts';
-export type { BoundCopy } from './state/links/replicated-link-state.ts';
-export type { InterestChange, LinkCommand, TopicBinding } from './links/link-command.ts';
-export { LinkFilter, passAll } from './links/link-filter.ts';
-export type { LinkFilterOptions } from './links/link-filter.ts';
-export type { Founding } from './links/founding.ts';
-export { NetworkLinks } from './links/network-links.ts';
-export type { LinkExit, LinkList } from './links/network-links.ts';
 export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
-export type { Transfer } from './links/transfer-history.ts';
-export { ReceivedSeries } from './links/received-series.ts';
-export type { TransferRefusal, RefusedNumber, SeriesProgress, SharedRefusal } from './links/received-series.ts';
+export type { DeadLetterHome, ForwardedMessage, ForwardingTarget } from './links/forwarded-message.ts';
+export { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
+export type { LinkCommand } from './links/link-command.ts';
+export { LinkFilter, passAll } from './links/link-filter.ts';
+export type { LinkFilterOptions } from './links/link-filter.ts';
+export type { LinkOverflow, OversizedMessages, RemoteBacklog } from './links/link-port.ts';
+export type { LinkExit } from './links/network-links.ts';
 export { ReceivedNumbers } from './links/received-numbers.ts';
-export type { NumberRange } from './links/received-numbers.ts';
-export { idInHost, isHostedId, keyInHost, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
+export { ReceivedSeries } from './links/received-series.ts';
+export type { RefusedNumber, SeriesProgress, SharedRefusal, TransferRefusal } from './links/received-series.ts';
+export { RemoteInterests } from './links/remote-interests.ts';
+export type { RemoteInterest } from './links/remote-interests.ts';
 export { compareSeries, receivedSeriesKey } from './links/series-id.ts';
-export type { LinkedBroker, SeriesId } from './links/series-id.ts';
-export { compareStamps, RemoteInterests } from './links/remote-interests.ts';
-export type { DemandStamp, InterestGroup, RemoteInterest } from './links/remote-interests.ts';
-export { DemandTable, patternBytesOf } from './links/demand-table.ts';
+export type { SeriesId } from './links/series-id.ts';
+export type { Transfer } from './links/transfer-history.ts';
+export type {
+  BrokerLink,
+  BrokerLinksOptions,
+  ConnectionPort,
+  FurtherLink,
+  LinkRefusal,
+  LostDemand,
+  RemoteCapacity,
+} from './master/links/broker-links.ts';
+export { exceedsWhenParsed } from './master/links/demand/demand-memory.ts';
+export {
+  isPresence,
+  isSameDemand,
+  isTaking,
+  presenceDestination,
+  presenceIn,
+} from './master/links/demand/demand-route.ts';
+export type {
+  BrokerAnnouncement,
+  BrokerDemand,
+  DemandAnnouncement,
+  DemandRoute,
+  ExclusiveClaim,
+  FormerClaims,
+} from './master/links/demand/demand-route.ts';
+export { isTopicDemand, NetworkDemand } from './master/links/demand/network-demand.ts';
+export { absentLinks, incomingLinkName, isIncomingLink } from './master/links/link-status.ts';
+export { MasterLinks } from './master/links/master-links.ts';
+export { LinkCredit } from './master/links/protocol/link-credit.ts';
+export { faultTexts } from './master/links/protocol/link-fault.ts';
+export type { LinkDetails, LinkInput, LinkOptions, LinkPhase } from './master/links/protocol/link-types.ts';
+export { Link } from './master/links/protocol/link.ts';
+export type { LinkAction, LinkHello, LinkMessage } from './master/links/protocol/messages.ts';
+export { InterestSynchronizer } from './master/links/routing/interest-synchronizer.ts';
+export { MessageRouter } from './master/links/routing/message-router.ts';
+export type { EndedSubscriptions } from './master/links/routing/replaced-brokers.ts';
+export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export { parseSelector, Selector, selectorLengthMax } from './model/selector/selector.ts';
 export { readNumber } from './model/selector/numbers.ts';
 export { toTypedSelector } from './model/selector/typed-selector.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { removeCovered } from '../src/bridge/local-demand-view.ts';
-import { LinkFilter } from '../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
 
 t.test('passingParts returns the parts of a pattern that pass a link filter completely', (t) => {
   const filter = new LinkFilter({ include: ['/queue/shop.>', '/topic/>'], exclude: ['/queue/shop.private.>'] });

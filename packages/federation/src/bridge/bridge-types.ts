@@ -1,6 +1,4 @@
-import type { ForwardedMessage, LinkDropCause, Refusal } from '@lockstep/core';
-
-import type { LinkMessage } from '../link/messages.ts';
+import type { ForwardedMessage, LinkDropCause, LinkMessage, Refusal } from '@lockstep/core';
 
 /** The parts of a message that a bridge reads and writes. */
 export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;

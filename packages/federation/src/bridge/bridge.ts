@@ -1,8 +1,6 @@
-import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isComposite, isTopicDemand, LinkCredit, LinkFilter } from '@lockstep/core';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
-import { LinkCredit } from '../link/link-credit.ts';
-import type { LinkMessage } from '../link/messages.ts';
+import type { LinkMessage } from '@lockstep/core';
 import type {
   BridgeAction,
   BridgedMessage,

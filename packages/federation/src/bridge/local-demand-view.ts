@@ -1,8 +1,7 @@
-import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isTaking } from '@lockstep/core';
 import { isNamedDestination } from '@lockstep/kernel';
 
-import { isTaking } from '../demand/demand-route.ts';
-import type { DemandAnnouncement, BrokerDemand } from '../demand/demand-route.ts';
+import type { BrokerDemand, DemandAnnouncement } from '@lockstep/core';
 
 interface Wanted {
   readonly pattern: DestinationPattern;

@@ -1,8 +1,7 @@
-import { parseSelector, Selector } from '@lockstep/core';
+import { isTopicDemand, parseSelector, Selector } from '@lockstep/core';
 import { decodeText, fromActiveMqName, topicOfConsumerAdvisory } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
-import type { BrokerDemand } from '../demand/demand-route.ts';
+import type { BrokerDemand } from '@lockstep/core';
 import type { RecentIds, RemoteDurableSubscriptions } from './bridge-memory.ts';
 
 interface RemoteConsumer {

@@ -1,8 +1,6 @@
-import type { ForwardingTarget, ForwardedMessage } from '@lockstep/core';
+import type { BrokerDemand, DemandRoute, ForwardedMessage, ForwardingTarget } from '@lockstep/core';
 
-import { isSameDemand, presenceDestination } from '../demand/demand-route.ts';
-import type { DemandRoute, BrokerDemand } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isSameDemand, isTopicDemand, presenceDestination } from '@lockstep/core';
 import type { BridgeAction } from './bridge-types.ts';
 
 /**

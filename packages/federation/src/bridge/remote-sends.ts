@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '@lockstep/core';
 import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from './bridge-types.ts';
 import type { RecentIds } from './bridge-memory.ts';
 import { messageSize } from './fetched-messages.ts';

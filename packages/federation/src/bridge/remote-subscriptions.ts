@@ -1,7 +1,6 @@
-import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isTopicDemand } from '@lockstep/core';
 import { toActiveMqName } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
 import { FailedSubscriptions } from './failed-subscriptions.ts';
 import type {
   BridgeAction,

@@ -1,12 +1,10 @@
 import { decodeText } from '@lockstep/kernel';
-import type { ForwardedMessage } from '@lockstep/core';
+import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
 import type { Connection } from '@lockstep/kernel';
 import { FrameParser, FrameWriter, StompError, writeError } from '@lockstep/stomp-server/codec';
 import type { CodecLimits, Frame } from '@lockstep/stomp-server/codec';
 
-import { exceedsWhenParsed } from '../demand/demand-memory.ts';
-import { faultTexts } from '../link/link-fault.ts';
-import type { LinkMessage } from '../link/messages.ts';
+import { exceedsWhenParsed, faultTexts } from '@lockstep/core';
 import { isControlFrame, readTransferNumber, readLinkMessage, writeLinkMessage } from './link-frames.ts';
 import type { LinkCommandName } from './link-frames.ts';
 

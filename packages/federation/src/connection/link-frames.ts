@@ -1,5 +1,12 @@
 import { decodeAttributes, encodeAttributes } from '@lockstep/core';
-import type { DeadLetter, DeadLetterHome, ForwardingTarget, ForwardedMessage, SeriesId } from '@lockstep/core';
+import type {
+  DeadLetter,
+  DeadLetterHome,
+  ForwardedMessage,
+  ForwardingTarget,
+  LinkMessage,
+  SeriesId,
+} from '@lockstep/core';
 import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import {
   HeaderNameSet,
@@ -10,8 +17,7 @@ import {
 } from '@lockstep/stomp-server/codec';
 import type { Frame, FrameWriter } from '@lockstep/stomp-server/codec';
 
-import type { LinkMessage } from '../link/messages.ts';
-import { writeControl, readControl } from './write-control.ts';
+import { writeControl, readControl } from './control-messages.ts';
 
 /** Destination of all frames that do not carry a broker message. */
 const controlDestination = '/link';

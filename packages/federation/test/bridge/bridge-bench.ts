@@ -1,4 +1,5 @@
-import { Bridge, BridgeMemory, bridgeWindowBytes, passAll } from '../../src/index.ts';
+import { Bridge, BridgeMemory, bridgeWindowBytes } from '../../src/index.ts';
+import { passAll } from '@lockstep/core';
 import type { BridgeAction, BridgeOptions, ConnectionAction, LocalStore } from '../../src/index.ts';
 import { Side } from '../link/link-bench.ts';
 import { BenchStore } from '../link/bench-store.ts';

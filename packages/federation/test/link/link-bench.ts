@@ -1,6 +1,6 @@
 import { SimRandom } from '@lockstep/testkit';
-import { NetworkDemand, Link, passAll } from '../../src/index.ts';
-import type { LinkAction, LinkInput, LinkMessage, LinkOptions } from '../../src/index.ts';
+import { Link, NetworkDemand, passAll } from '@lockstep/core';
+import type { LinkAction, LinkInput, LinkMessage, LinkOptions } from '@lockstep/core';
 import type { BenchStore, Mail } from './bench-store.ts';
 
 const defaults = {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { faultTexts } from '../../src/index.ts';
+import { faultTexts } from '@lockstep/core';
 import { BenchStore } from './bench-store.ts';
 import { connect, disconnect, Side, talk } from './link-bench.ts';
 

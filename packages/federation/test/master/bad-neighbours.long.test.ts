@@ -1,9 +1,8 @@
 /** Links and remote brokers that misbehave, as docs/reference/links.md describes them, tested with real brokers. */
-import type { ForwardedMessage } from '@lockstep/core';
+import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
 import t from 'tap';
 
-import { faultTexts } from '../../src/index.ts';
-import type { LinkMessage } from '../../src/index.ts';
+import { faultTexts } from '@lockstep/core';
 import { Net } from './sites.ts';
 
 const bodies = ['1', '2', '3', '4', '5', '6'];

@@ -1,8 +1,7 @@
 /** What a broker keeps for the subscriptions at other brokers. */
 import t from 'tap';
 
-import { NetworkDemand } from '../../src/demand/network-demand.ts';
-import { faultTexts, passAll } from '../../src/index.ts';
+import { faultTexts, NetworkDemand, passAll } from '@lockstep/core';
 import { Net } from './sites.ts';
 
 const listOf = (kind: string, name: string, count: number): string =>

@@ -1,8 +1,8 @@
 // Each topic message with `persistent:false` either arrives at another broker, or is counted as missed by it.
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
-import type { BrokerLink } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
+import type { BrokerLink } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

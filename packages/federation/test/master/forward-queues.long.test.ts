@@ -1,7 +1,7 @@
 // Topic messages for another broker wait in a queue.
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

@@ -1,9 +1,7 @@
 /** Demand that is too much for one turn of the event loop. */
 import t from 'tap';
 
-import { NetworkDemand } from '../../src/demand/network-demand.ts';
-import { passAll, presenceDestination } from '../../src/index.ts';
-import { InterestSynchronizer } from '../../src/routing/interest-synchronizer.ts';
+import { InterestSynchronizer, NetworkDemand, passAll, presenceDestination } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

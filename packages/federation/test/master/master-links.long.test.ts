@@ -1,11 +1,9 @@
-import { Broker } from '@lockstep/core';
-import type { BrokerEffect } from '@lockstep/core';
+import { Broker, LinkFilter } from '@lockstep/core';
+import type { BrokerEffect, MasterLinks } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
-import type { MasterLinks } from '../../src/index.ts';
 import { Net } from './sites.ts';
 
 const bodies = ['1', '2', '3', '4', '5', '6'];

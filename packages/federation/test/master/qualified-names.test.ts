@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
 import { Net } from './sites.ts';
 
 t.test('a message for A::Q is withheld from the subscribers of Q if the link does not pass Q', async (t) => {

@@ -1,7 +1,7 @@
 // A link that has left the settings is listed for as long as it counts, and then forgotten.
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

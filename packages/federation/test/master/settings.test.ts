@@ -1,7 +1,7 @@
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
-import type { BrokerLink } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
+import type { BrokerLink } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

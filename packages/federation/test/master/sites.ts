@@ -4,31 +4,35 @@ import {
   defaultPolicy,
   DestinationPattern,
   lostCommand,
+  MasterLinks,
   noAttributes,
   noConsumerAttributes,
+  passAll,
   toDelivery,
 } from '@lockstep/core';
 import type {
   BrokerEffect,
+  BrokerLink,
   BrokerOptions,
-  ForwardedMessage,
   Collector,
+  CommandLog,
+  ConnectionPort,
   ConsumerAttributes,
   DestinationPolicy,
   Effect,
+  ForwardedMessage,
+  LinkInput,
+  LinkMessage,
   LiveRecords,
-  MessageFilter,
   MessageAttributes,
-  CommandLog,
+  MessageFilter,
   QueueDeclaration,
   Request,
 } from '@lockstep/core';
 import { isNamedTopic, virtualTopicOf } from '@lockstep/kernel';
 import type { LogPosition, Random, SessionId } from '@lockstep/kernel';
 import { messageFilter } from '@lockstep/stomp-server';
-
-import { MasterLinks, passAll } from '../../src/index.ts';
-import type { BrokerLink, ConnectionPort, LinkInput, LinkMessage } from '../../src/index.ts';
+import { markWithheld } from '@lockstep/stomp-server/codec';
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
@@ -308,7 +312,7 @@ export class Site implements ConnectionPort {
       const options = { broker: this.name, random, renewals, networkTtl, replayDelay: { ms: 100, msMax: 5000 } };
       this.links = MasterLinks.open(
         port,
-        { ...options, holdMs: this.holdMs, demandBytesMax: this.demandBytesMax },
+        { ...options, holdMs: this.holdMs, demandBytesMax: this.demandBytesMax, markWithheld },
         this,
       );
       for (const plan of this.plans) this.links?.add(plan);

@@ -1,7 +1,7 @@
 // A subscriber learns of the messages that another broker has not kept for it during an outage.
 import t from 'tap';
 
-import type { BrokerLink } from '../../src/index.ts';
+import type { BrokerLink } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

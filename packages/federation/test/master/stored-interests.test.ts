@@ -1,7 +1,7 @@
 /** The durable subscriptions of brokers that are away, or have been. */
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { LinkFilter } from '../../src/index.ts';
+import { LinkFilter } from '@lockstep/core';
 import { Net } from './sites.ts';
 
 const inHost = (host: string): { filter: LinkFilter } => ({

@@ -1,6 +1,5 @@
-import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
-import { faultTexts } from '@lockstep/federation';
-import type { EndedSubscriptions, LinkRefusal, OversizedMessages } from '@lockstep/federation';
+import type { EndedSubscriptions, LinkOverflow, LinkRefusal, OversizedMessages, RemoteBacklog } from '@lockstep/core';
+import { faultTexts } from '@lockstep/core';
 import { isForwardQueue, isTopic } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';

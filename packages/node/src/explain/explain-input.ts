@@ -1,5 +1,14 @@
-import type { RemoteCapacity, LinkDetails, LinkRefusal, LostDemand, OversizedMessages } from '@lockstep/federation';
-import type { QueueDetails, ReachedQuota, RemoteBacklog, SeriesId } from '@lockstep/core';
+import type {
+  LinkDetails,
+  LinkRefusal,
+  LostDemand,
+  OversizedMessages,
+  QueueDetails,
+  ReachedQuota,
+  RemoteBacklog,
+  RemoteCapacity,
+  SeriesId,
+} from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { QueueTrend } from '../history/broker-history.ts';

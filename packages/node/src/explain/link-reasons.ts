@@ -1,6 +1,5 @@
 import { bareName, defaultHost, hostOf } from '@lockstep/kernel';
-import type { DispatchDetails, Replica } from '@lockstep/core';
-import type { LinkRefusal } from '@lockstep/federation';
+import type { DispatchDetails, LinkRefusal, Replica } from '@lockstep/core';
 
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';

@@ -1,6 +1,5 @@
 import { readMessage } from '@lockstep/core';
-import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
-import type { EndedSubscriptions, OversizedMessages } from '@lockstep/federation';
+import type { EndedSubscriptions, LinkOverflow, OversizedMessages, RemoteBacklog } from '@lockstep/core';
 import { isTopic, runInTurns } from '@lockstep/kernel';
 
 import { countBacklogs } from './backlog-counts.ts';

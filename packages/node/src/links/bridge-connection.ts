@@ -1,5 +1,5 @@
-import type { ForwardedMessage } from '@lockstep/core';
-import type { Bridge, BridgeAction, RemoteEvent, LinkMessage } from '@lockstep/federation';
+import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
+import type { Bridge, BridgeAction, RemoteEvent } from '@lockstep/federation';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import { allConsumerAdvisories } from '@lockstep/kernel';

@@ -1,7 +1,12 @@
-import { seriesInHost, seriesWithoutHost, splitComposite } from '@lockstep/core';
-import type { ForwardedMessage } from '@lockstep/core';
-import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
-import type { DemandRoute, LinkMessage } from '@lockstep/federation';
+import {
+  isPresence,
+  presenceDestination,
+  presenceIn,
+  seriesInHost,
+  seriesWithoutHost,
+  splitComposite,
+} from '@lockstep/core';
+import type { DemandRoute, ForwardedMessage, LinkMessage } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';

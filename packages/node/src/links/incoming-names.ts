@@ -1,6 +1,5 @@
-import { idInHost, isHostedId } from '@lockstep/core';
-import { faultTexts, incomingLinkName } from '@lockstep/federation';
-import type { LinkHello } from '@lockstep/federation';
+import { faultTexts, idInHost, incomingLinkName, isHostedId } from '@lockstep/core';
+import type { LinkHello } from '@lockstep/core';
 
 import { otherHost } from './host-transport.ts';
 

@@ -1,4 +1,4 @@
-import type { LinkDetails, LinkFilter } from '@lockstep/federation';
+import type { LinkDetails, LinkFilter } from '@lockstep/core';
 
 import { formatList, formatQuantity } from '../explain/wording.ts';
 import { linkFilterOf, networkOptions } from './link-options.ts';

@@ -1,6 +1,8 @@
 import { plainName } from '@lockstep/kernel';
-import { bridgeWindowBytes, LinkFilter } from '@lockstep/federation';
-import type { BridgeOptions, BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } from '@lockstep/federation';
+import { bridgeWindowBytes } from '@lockstep/federation';
+import { LinkFilter } from '@lockstep/core';
+import type { BridgeOptions } from '@lockstep/federation';
+import type { BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } from '@lockstep/core';
 
 import type { LinkSettings } from './link-settings.ts';
 import { replyQueuesOf } from './rabbit-queues.ts';

@@ -1,6 +1,5 @@
-import { featureLevels } from '@lockstep/core';
-import { isIncomingLink } from '@lockstep/federation';
-import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
+import { featureLevels, isIncomingLink } from '@lockstep/core';
+import type { LinkDetails, LinkRefusal } from '@lockstep/core';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';

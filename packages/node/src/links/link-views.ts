@@ -1,6 +1,6 @@
 import { DestinationPattern } from '@lockstep/core';
-import type { RemoteBacklog } from '@lockstep/core';
-import type { DrainedQueue, FurtherLink, LinkDetails, LinkRefusal } from '@lockstep/federation';
+import type { FurtherLink, LinkDetails, LinkRefusal, RemoteBacklog } from '@lockstep/core';
+import type { DrainedQueue } from '@lockstep/federation';
 import { forwardQueueName, plainName } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';

@@ -1,7 +1,8 @@
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
-import { absentLinks, MasterLinks } from '@lockstep/federation';
+import { absentLinks, MasterLinks } from '@lockstep/core';
 import type { LocalStore } from '@lockstep/federation';
+import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
@@ -50,7 +51,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
         port &&
         MasterLinks.open(
           port,
-          { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals },
+          { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals, markWithheld },
           connections,
         )
       );

@@ -1,5 +1,4 @@
-import type { ForwardedMessage, SeriesId } from '@lockstep/core';
-import type { LinkMessage } from '@lockstep/federation';
+import type { ForwardedMessage, LinkMessage, SeriesId } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 
 type Locating = Extract<LinkMessage<ForwardedMessage>, { readonly type: 'locate' | 'located' }>;

@@ -1,21 +1,25 @@
-import type { AdvisoryEvent, ForwardedMessage, LinkOverflow, RemoteBacklog, SeriesId } from '@lockstep/core';
-import { faultTexts } from '@lockstep/federation';
 import type {
+  AdvisoryEvent,
   BrokerLink,
   BrokerLinksOptions,
   ConnectionPort,
-  RemoteCapacity,
-  LinkHello,
-  LinkDetails,
-  LinkMessage,
   EndedSubscriptions,
+  ForwardedMessage,
   FurtherLink,
-  LinkRefusal,
-  OversizedMessages,
-  LostDemand,
+  LinkDetails,
+  LinkHello,
   LinkInput,
+  LinkMessage,
+  LinkOverflow,
+  LinkRefusal,
+  LostDemand,
   MasterLinks,
-} from '@lockstep/federation';
+  OversizedMessages,
+  RemoteBacklog,
+  RemoteCapacity,
+  SeriesId,
+} from '@lockstep/core';
+import { faultTexts } from '@lockstep/core';
 import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
 

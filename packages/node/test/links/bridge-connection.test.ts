@@ -1,6 +1,5 @@
 import { noAttributes } from '@lockstep/core';
-import type { ForwardedMessage } from '@lockstep/core';
-import type { LinkMessage } from '@lockstep/federation';
+import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
 import { TurnQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';

@@ -1,6 +1,5 @@
-import type { ForwardedMessage } from '@lockstep/core';
-import { presenceIn } from '@lockstep/federation';
-import type { LinkMessage } from '@lockstep/federation';
+import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
+import { presenceIn } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 

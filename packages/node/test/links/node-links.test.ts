@@ -1,5 +1,11 @@
-import type { AdvisoryEvent, ForwardedMessage } from '@lockstep/core';
-import type { ConnectionPort, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
+import type {
+  AdvisoryEvent,
+  ConnectionPort,
+  ForwardedMessage,
+  LinkDetails,
+  LinkInput,
+  LinkPhase,
+} from '@lockstep/core';
 import { TurnQueue } from '@lockstep/kernel';
 import type { Clock, Connection, LogFields } from '@lockstep/kernel';
 import t from 'tap';

@@ -3,7 +3,7 @@ import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Queue as StoredQueue } from '../../state/queues/queue.ts';
 import type { Timers } from '../../time/timers.ts';
-import type { AwaitedLinks } from '../links/awaited-links.ts';
+import type { AwaitedLinks } from '../links/queues/awaited-links.ts';
 import type { Consumer, ConsumerQueue } from './consumer.ts';
 import type { ExclusiveConsumer } from './exclusive-consumer.ts';
 import type { MessagePicker } from './message-picker.ts';

@@ -15,7 +15,7 @@ import { policyDestinationOf } from '../../model/destination-policy.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
-import { AwaitedLinks } from '../links/awaited-links.ts';
+import { AwaitedLinks } from '../links/queues/awaited-links.ts';
 import { checkDispatch } from './check-dispatch.ts';
 import { beforeAllDeliveries, ConnectionProgress } from './connection-progress.ts';
 import { noneDelayed } from '../../state/messages/trait-columns.ts';

@@ -7,14 +7,14 @@ import type { LinkedBroker } from '../../links/series-id.ts';
 import type { LinkEntry } from '../../model/commands/links.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
 import type { MasterContext } from '../master-context.ts';
+import { LocalDemandTracker } from './demand/local-demand-tracker.ts';
 import { LinkProposer } from './link-proposer.ts';
-import { LocalDemandTracker } from './local-demand-tracker.ts';
-import { MasterDispatchPort } from './master-dispatch-port.ts';
-import { MasterForwardPort } from './master-forward-port.ts';
-import { MasterIncomingPort } from './master-incoming-port.ts';
-import { MasterOutgoingPort } from './master-outgoing-port.ts';
 import { MasterStatePort } from './master-state-port.ts';
-import { countIfUnreachable } from './unreachable-replies.ts';
+import { MasterDispatchPort } from './queues/queue-binder.ts';
+import { MasterForwardPort } from './topics/master-forwards.ts';
+import { countIfUnreachable } from './topics/unreachable-replies.ts';
+import { MasterOutgoingPort } from './transfers/transfer-reader.ts';
+import { MasterIncomingPort } from './transfers/transfer-writer.ts';
 
 /**
  * The master's port for links to other brokers. The port is created when the first link asks for it, so that a broker

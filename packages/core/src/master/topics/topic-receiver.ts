@@ -11,7 +11,7 @@ import type { AttachedNode } from '../nodes/attached-node.ts';
 import { ScheduleRemoval } from '../schedules/schedule-removal.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
-import { countIfUnreachable } from '../links/unreachable-replies.ts';
+import { countIfUnreachable } from '../links/topics/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
 import { TopicBatch } from './topic-batch.ts';
 import { ReceivedPublication } from './received-publication.ts';

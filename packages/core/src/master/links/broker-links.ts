@@ -1,0 +1,120 @@
+import type { Random } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import type { RefusedLane } from './protocol/held-lanes.ts';
+import type { LinkOptions } from './protocol/link-types.ts';
+import type { LinkMessage } from './protocol/messages.ts';
+import type { ReplayDelay } from './routing/message-router.ts';
+
+/*
+ * All links of a logical broker, as their caller on the master's node uses them. The caller only makes connections:
+ *
+ *   const port = broker.master?.links;        // core's side; null unless this node is a master that can write
+ *   // Until it succeeds, once per mastership:
+ *   const links = MasterLinks.open(port, options, host);
+ *   // For each configured link, also while running; and for each broker that connects, before `connected`:
+ *   links.add({ name: 'north', connects: true, … });
+ *   links.add({ name: 'remote-broker/south', connects: false, … });
+ *   links.notify('north', { type: 'connected' });   // and `received`, `disconnected`, `pause`, `resume`
+ *   // In each turn of the event loop, and when `links.nextTurnInMs` has passed:
+ *   broker.flush(…); links.processTurn();
+ *   // At the end of the mastership, or to open new links with a new port; the caller closes the connections:
+ *   links.close();
+ *
+ * A link's name is unique in its broker and survives a fail-over, since messages are bound to it. A link that another
+ * broker opens is called `<its broker id>/<its name for the link>` here, because many brokers may use the same name,
+ * such as "hub".
+ */
+
+/**
+ * The connections of the links, which the node provides. It is called during `notify` and `processTurn`, and must not
+ * call back before it returns.
+ */
+export interface ConnectionPort {
+  /** The caller reports `connected` or `disconnected` in a later turn. */
+  connect(link: string): void;
+  /**
+   * Sends on the link's connection, in the order of the calls. The message's bytes are views into a log record: they
+   * stay valid while referenced, and must not be changed.
+   */
+  send(link: string, message: LinkMessage<ForwardedMessage>): void;
+  /** The bytes that were given to `send`, and are still in this process. */
+  countUnsentBytes(link: string): number;
+  /**
+   * Sends an ERROR with the reason and ends the connection. The caller reports nothing more about it, not even its end.
+   */
+  close(link: string, reason: string): void;
+}
+
+export interface BrokerLinksOptions {
+  /** The greatest number of hops between a broker and a consumer that its messages may go to. */
+  readonly networkTtl: number;
+  readonly replayDelay: ReplayDelay;
+  /**
+   * How long a topic's messages are kept for a subscriber that can't be reached. Durable subscriptions have no such
+   * limit.
+   */
+  readonly holdMs: number;
+}
+
+export interface MasterLinksOptions extends BrokerLinksOptions {
+  /** This logical broker's id. */
+  readonly broker: string;
+  readonly random: Random;
+  /** Maximum memory for the demand of other brokers. */
+  readonly demandBytesMax: number;
+  /** Decides whether a link of that virtual host may `renew` the incarnation now, and returns the result. */
+  readonly renewals: { pace(host: string, renew: () => boolean): boolean };
+  /** Marks a header block, so that its message for the queue `A::Q` does not reach the subscribers of `Q`. */
+  readonly markWithheld: (headerBlock: Uint8Array) => Uint8Array;
+}
+
+export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants'> {
+  /**
+   * Clients of this broker have priority, and the link gets what exceeds their capacity. Otherwise both are served
+   * alike.
+   */
+  readonly preferLocal: boolean;
+}
+
+/** Another broker with demand for a queue, and how many messages it can take now over the shortest route. */
+export interface RemoteCapacity {
+  readonly link: string;
+  readonly broker: string;
+  /** The link's capacity for the queue, in messages. `explain` shows it to users under this name. */
+  readonly room: number;
+  /** The queue is paused at that broker. */
+  readonly isPaused?: boolean;
+  /** Its consumers take only the messages that match one of these. Absent or null: they take all. */
+  readonly selectors?: readonly string[] | null;
+  /** The link takes the queue's messages without demand. */
+  readonly isStatic: boolean;
+  /** The largest message that takes the link. Absent: there is no limit. */
+  readonly messageBytesMax?: number;
+  /**
+   * Milliseconds until the link sends messages of the queue again, because that broker has refused some; null: it has
+   * not.
+   */
+  readonly refusedForMs: number | null;
+}
+
+/** A lane whose messages a linked broker refuses. */
+export interface LinkRefusal extends RefusedLane {
+  readonly link: string;
+  readonly broker: string;
+}
+
+/** A link between two other brokers, in either direction. `from` is at most as far away as `to`. */
+export interface FurtherLink {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Another broker that had demand for a queue. */
+export interface LostDemand {
+  /** The link over which its demand was announced. */
+  readonly link: string;
+  readonly broker: string;
+  /** Brokers between that link and the broker. */
+  readonly over: readonly string[];
+}

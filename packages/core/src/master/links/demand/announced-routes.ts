@@ -1,0 +1,127 @@
+import { compareStamps } from '../../../links/remote-interests.ts';
+import type { FoundRoute } from './best-routes.ts';
+import { RouteCost } from './demand-memory.ts';
+import type { DemandUsage } from './demand-memory.ts';
+import { comparePaths, isStoredRoute } from './demand-route.ts';
+import type { BrokerAnnouncement, DemandAnnouncement, DemandRoute } from './demand-route.ts';
+
+/** The routes to other brokers that each neighbour has announced. */
+export class AnnouncedRoutes {
+  /** By broker, link and destination. A hub has many links, but few of them lead to the same broker. */
+  readonly #byBroker = new Map<string, Map<string, Map<string, DemandRoute>>>();
+  readonly #costs = new Map<string, RouteCost>();
+
+  /**
+   * Returns the memory that the routes use now, and what an announcement over `link` would add. `links` is the number
+   * of open links to which this broker passes routes on.
+   */
+  measure(
+    link: string,
+    { isComplete, brokers }: DemandAnnouncement,
+    mayUse: (route: DemandRoute) => boolean,
+    links: number,
+  ): DemandUsage {
+    const change = new RouteCost();
+    for (const { broker, set, unset } of brokers) {
+      const known = isComplete ? undefined : this.#byBroker.get(broker)?.get(link);
+      for (const destination of unset) change.add(known?.get(destination), -1);
+      for (const route of set) {
+        change.add(known?.get(route.destination), -1);
+        if (mayUse(route)) change.add(route, 1);
+      }
+    }
+    let all = 0;
+    for (const cost of this.#costs.values()) all += cost.bytesWith(links);
+    const own = this.#costs.get(link)?.bytesWith(links) ?? 0;
+    return { all, own, added: change.bytesWith(links) - (isComplete ? own : 0) };
+  }
+
+  /** Drops all routes that were announced over that link. Returns their destinations by broker. */
+  removeLink(link: string): ReadonlyMap<string, string[]> {
+    const removed = new Map<string, string[]>();
+    for (const [broker, links] of this.#byBroker) {
+      const routes = links.get(link);
+      if (routes === undefined) continue;
+      removed.set(broker, [...routes.keys()]);
+      this.#forget(broker, link);
+    }
+    this.#costs.delete(link);
+    return removed;
+  }
+
+  /** Applies an announcement. Routes that `mayUse` rejects are dropped. */
+  applyAnnouncement(
+    link: string,
+    { broker, set, unset }: BrokerAnnouncement,
+    mayUse: (route: DemandRoute) => boolean,
+  ): void {
+    const links = this.#byBroker.get(broker) ?? new Map<string, Map<string, DemandRoute>>();
+    this.#byBroker.set(broker, links);
+    const routes = links.get(link) ?? new Map<string, DemandRoute>();
+    links.set(link, routes);
+    const cost = this.#costs.get(link) ?? new RouteCost();
+    this.#costs.set(link, cost);
+    const replace = (destination: string, route: DemandRoute | undefined): void => {
+      cost.add(routes.get(destination), -1);
+      cost.add(route, 1);
+      if (route === undefined) routes.delete(destination);
+      else routes.set(destination, route);
+    };
+    for (const destination of unset) replace(destination, undefined);
+    for (const route of set) replace(route.destination, mayUse(route) ? route : undefined);
+    if (routes.size === 0) this.#forget(broker, link);
+  }
+
+  #forget(broker: string, link: string): void {
+    const links = this.#byBroker.get(broker)!;
+    links.delete(link);
+    if (links.size === 0) this.#byBroker.delete(broker);
+  }
+
+  /** Whether that link has announced the broker's route for this destination. */
+  leadsTo(link: string, broker: string, destination: string): boolean {
+    return this.#byBroker.get(broker)?.get(link)?.has(destination) === true;
+  }
+
+  /** The links that have announced any route to that broker. */
+  linksTo(broker: string): Iterable<string> {
+    return this.#byBroker.get(broker)?.keys() ?? [];
+  }
+
+  /** The routes to that broker that have arrived, one for each link. */
+  findAll(broker: string, destination: string): readonly FoundRoute[] {
+    const found: FoundRoute[] = [];
+    for (const [link, routes] of this.#byBroker.get(broker) ?? []) {
+      const route = routes.get(destination);
+      if (route !== undefined) found.push({ broker, link, route });
+    }
+    return found;
+  }
+
+  /** The brokers to which routes have arrived. */
+  brokers(): Iterable<string> {
+    return this.#byBroker.keys();
+  }
+
+  /** The destinations of the routes to that broker. */
+  destinationsOf(broker: string): ReadonlySet<string> {
+    const links = [...(this.#byBroker.get(broker)?.values() ?? [])];
+    return new Set(links.flatMap((routes) => [...routes.keys()]));
+  }
+
+  /**
+   * The latest route to that broker that has arrived; among equally recent ones, the shortest. Stored routes
+   * (`toStoredRoute`) do not count, because no message can take them.
+   */
+  findBest(broker: string, destination: string): FoundRoute | undefined {
+    let best: FoundRoute | undefined;
+    for (const found of this.findAll(broker, destination))
+      if (!isStoredRoute(found.route) && (best === undefined || compareFound(found, best) < 0)) best = found;
+    return best;
+  }
+}
+
+function compareFound(left: FoundRoute, right: FoundRoute): number {
+  const order = compareStamps(right.route.since, left.route.since) || comparePaths(left.route.path, right.route.path);
+  return order || (left.link < right.link ? -1 : 1);
+}

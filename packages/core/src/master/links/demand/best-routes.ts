@@ -1,0 +1,105 @@
+import { BoundedCache } from '@lockstep/kernel';
+
+import { DemandTable } from '../../../links/demand-table.ts';
+import type { DemandRoute } from './demand-route.ts';
+
+/** A route, and the link over which it was announced. */
+export interface FoundRoute {
+  readonly broker: string;
+  readonly link: string;
+  readonly route: DemandRoute;
+}
+
+/** Memory for an array, and for each of its routes. */
+const arrayBytes = 160;
+const routeBytes = 8;
+
+/**
+ * The best route for each destination and each broker with demand for it. Patterns are found by the names that they
+ * match, too.
+ */
+export class BestRoutes {
+  readonly #table = new DemandTable<FoundRoute>();
+  /** Results of `routesFor` since the last change, because routing calls it for each message. */
+  readonly #cache = new BoundedCache<readonly FoundRoute[]>();
+
+  /** Whether any broker has a route for exactly that name. */
+  has(destination: string): boolean {
+    return this.#table.has(destination);
+  }
+
+  get(destination: string, broker: string): FoundRoute | undefined {
+    return this.#table.get(destination, broker);
+  }
+
+  set(found: FoundRoute): void {
+    this.#cache.clear();
+    this.#table.set(found.route.destination, found);
+  }
+
+  delete(destination: string, broker: string): void {
+    this.#cache.clear();
+    this.#table.delete(destination, broker);
+  }
+
+  /** Routes of exactly that name, which may be a pattern. */
+  routesNamed(destination: string): readonly FoundRoute[] {
+    return [...this.#table.named(destination)].filter(({ route }) => route.want !== null);
+  }
+
+  /**
+   * Routes for messages of this destination, which has no wildcard. A broker occurs once for each of its demands that
+   * match.
+   */
+  routesFor(destination: string): readonly FoundRoute[] {
+    const known = this.#cache.get(destination);
+    if (known !== undefined) return known;
+    const found = [...this.routesNamed(destination)];
+    for (const pattern of this.#table.patternsOf(destination))
+      found.push(...this.routesNamed(pattern).filter(({ route }) => !isExcepted(destination, route)));
+    this.#cache.set(destination, found, arrayBytes + found.length * routeBytes);
+    return found;
+  }
+}
+
+const exceptSets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+function isExcepted(queue: string, { want }: DemandRoute): boolean {
+  const names = want?.except;
+  if (names === undefined) return false;
+  if (!exceptSets.has(names)) exceptSets.set(names, new Set(names));
+  return exceptSets.get(names)!.has(queue);
+}
+
+const routesMax = 1000;
+
+/**
+ * The last routes to brokers that had demand for a queue and have withdrawn it or can't be reached. Operators see them
+ * when messages wait.
+ */
+export class LostRoutes {
+  readonly #routes = new BestRoutes();
+  /** The earliest loss first. */
+  readonly #lost = new Map<string, FoundRoute>();
+
+  add(routes: readonly FoundRoute[]): void {
+    for (const found of routes.slice(-routesMax)) {
+      const { broker, route } = found;
+      this.delete(route.destination, broker);
+      this.#routes.set(found);
+      this.#lost.set(`${broker} ${route.destination}`, found);
+    }
+    for (const { broker, route } of this.#lost.values()) {
+      if (this.#lost.size <= routesMax) break;
+      this.delete(route.destination, broker);
+    }
+  }
+
+  delete(destination: string, broker: string): void {
+    if (this.#lost.size > 0 && this.#lost.delete(`${broker} ${destination}`)) this.#routes.delete(destination, broker);
+  }
+
+  routesFor(queue: string): readonly FoundRoute[] {
+    return this.#routes.routesFor(queue);
+  }
+}

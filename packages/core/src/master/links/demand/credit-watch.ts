@@ -1,0 +1,151 @@
+import { hostOf } from '@lockstep/kernel';
+
+import type { LinkPort } from '../../../links/link-port.ts';
+import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
+import { isQueueDemand } from '../demand/network-demand.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { ReceiverCapacity } from '../protocol/link-credit.ts';
+import type { RemoteDemandPort } from '../queues/remote-demand.ts';
+import type { MessageRouter } from '../routing/message-router.ts';
+
+type Port = Pick<LinkPort, 'localDemand'>;
+
+/** Credit keys that are examined for a link in one turn. */
+const examinedPerTurnMax = 500;
+
+/** The credit keys for which one link may have to grant credit. */
+interface WatchedKeys {
+  /** The virtual host of the link, and of all its keys. */
+  readonly host: string;
+  readonly changed: Set<string>;
+  /** Credit keys that are examined in every turn, because no event announces their capacity. */
+  readonly polled: Set<string>;
+  /** Credit keys whose capacity is used up. They wait for `markCapacity`. */
+  readonly busy: Set<string>;
+  /** After the link has connected: the search through all credit keys; null: it has ended. */
+  all: Iterator<string> | null;
+  /** The last turn could not examine all credit keys that were due. */
+  isBehind: boolean;
+}
+
+/** Tracks the destinations for which each link may have to grant new credit. Idle ones cost a turn nothing. */
+export class CreditWatch {
+  readonly #port: Port;
+  readonly #demand: NetworkDemand;
+  readonly #router: MessageRouter;
+  readonly #blocked: Pick<RemoteDemandPort, 'waitsForLink'>;
+  readonly #watched = new Map<string, WatchedKeys>();
+
+  constructor(
+    port: Port,
+    demand: NetworkDemand,
+    router: MessageRouter,
+    blocked: Pick<RemoteDemandPort, 'waitsForLink'>,
+  ) {
+    this.#port = port;
+    this.#demand = demand;
+    this.#router = router;
+    this.#blocked = blocked;
+  }
+
+  /** Starts to watch the credit keys of a link that has connected. */
+  open(link: string, host: string): void {
+    const all = this.#demand.destinationsFor(link);
+    this.#watched.set(link, { host, changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
+  }
+
+  close(link: string): void {
+    this.#watched.delete(link);
+  }
+
+  /** True if a link needs another turn to examine its credit keys. */
+  get isBehind(): boolean {
+    for (const { isBehind } of this.#watched.values()) if (isBehind) return true;
+    return false;
+  }
+
+  /** A message has arrived for `creditKey` over that link. */
+  markReceived(link: string, creditKey: string): void {
+    this.#watched.get(link)?.changed.add(creditKey);
+  }
+
+  /** This broker's own demand for `creditKey` has changed, which concerns all links of its host. */
+  markLocalChange(creditKey: string): void {
+    this.#mark(creditKey, () => true);
+  }
+
+  /** Another broker's demand or credit for `creditKey` has changed. `except`: the link that has brought the credit. */
+  markRemoteChange(creditKey: string, except: string | null): void {
+    this.#mark(creditKey, (link) => link !== except && this.#mayAnnounce(link, creditKey));
+  }
+
+  #mark(creditKey: string, concerns: (link: string) => boolean): void {
+    if (!isQueueDemand(creditKey)) return;
+    const ofKey = hostOf(creditKey);
+    for (const [link, { host, changed }] of this.#watched) if (host === ofKey && concerns(link)) changed.add(creditKey);
+  }
+
+  /** False: the broker behind the link learns of no demand for `creditKey`, and so cannot use credit for it. */
+  #mayAnnounce(link: string, creditKey: string): boolean {
+    return this.#demand.relaysTo(link) || this.#demand.localDemand(creditKey) !== null;
+  }
+
+  /** The queue or its consumers may take more messages than before. */
+  markCapacity(queue: string): void {
+    for (const { changed, busy } of this.#watched.values()) if (busy.has(queue)) changed.add(queue);
+  }
+
+  /** See `LinkStore.receiverCapacities`. `peer`: the broker behind the link. */
+  *receiverCapacities(link: string, peer: string): Iterable<ReceiverCapacity> {
+    const watched = this.#watched.get(link)!;
+    const { polled, busy } = watched;
+    for (const creditKey of takeDue(watched)) {
+      const { waiting, transitRoom, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
+      const { freeCapacity, totalCapacity, arriving, queueRoom } = capacity;
+      let hasBacklog = false;
+      const forwardable = this.#router.forwardableFor(creditKey, peer, (next) => {
+        if (!this.#blocked.waitsForLink(creditKey, next)) return null;
+        hasBacklog = true;
+        return waiting;
+      });
+      const acceptable = freeCapacity + forwardable;
+      const isEnded = !this.#mayAnnounce(link, creditKey) || (acceptable === 0 && !this.#isWanted(creditKey, peer));
+      // The queue's limits hold credit back until some of its messages are gone.
+      const isLimited = queueRoom < acceptable || transitRoom < forwardable;
+      const isBusy = !isEnded && (acceptable === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
+      busy.delete(creditKey);
+      if (arriving > 0 || (isBusy && hasWildcard(creditKey))) polled.add(creditKey);
+      else if (isBusy) busy.add(creditKey);
+      yield { creditKey, ...capacity, forwardable: Math.min(forwardable, transitRoom), isEnded };
+    }
+  }
+
+  #isWanted(creditKey: string, peer: string): boolean {
+    if (this.#demand.localDemand(creditKey) !== null) return true;
+    return this.#demand.routesNamed(creditKey).some(({ route }) => this.#demand.isRouteAround(route.path, peer));
+  }
+}
+
+/** Removes the credit keys for this turn from the sets, and returns them. */
+function takeDue(watched: WatchedKeys): ReadonlySet<string> {
+  const { host, changed, polled, busy } = watched;
+  for (let i = 0; i < examinedPerTurnMax && watched.all !== null; i++) {
+    const next = watched.all.next();
+    if (next.done === true) watched.all = null;
+    else if (isQueueDemand(next.value) && hostOf(next.value) === host) changed.add(next.value);
+  }
+  const due = new Set<string>();
+  const take = (from: Set<string>, count: number): void => {
+    for (const creditKey of from) {
+      if (count-- === 0) return;
+      from.delete(creditKey);
+      due.add(creditKey);
+    }
+  };
+  take(changed, examinedPerTurnMax);
+  take(polled, examinedPerTurnMax);
+  // No event tells that an operator has raised a queue's limit, so each turn also examines one busy credit key.
+  take(busy, 1);
+  watched.isBehind = watched.all !== null || changed.size > 0;
+  return due;
+}

@@ -1,0 +1,161 @@
+import { allQueues, defaultHost, hostOf, inHost } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import type { BrokerLink } from '../broker-links.ts';
+import { completesDemand, isCollecting, isPresence } from '../demand/demand-route.ts';
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import { isQueueDemand } from '../demand/network-demand.ts';
+import type { LinkContext } from '../link-context.ts';
+import type { LinkMessage } from '../protocol/messages.ts';
+import { noteAnnouncedLinks } from '../routing/announced-links.ts';
+import type { ForwardReader } from '../topics/forward-reader.ts';
+import type { SourceOutages } from '../topics/source-outages.ts';
+
+/**
+ * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
+ *
+ *   local clients    ->  `updateLocalDemand`  ->  `NetworkDemand`  ->  announcements to neighbours
+ *   announcements    ->  `NetworkDemand`  ->  `applyRemoteDemand`  ->  topics: interests in the log
+ *                                                                      queues: the dispatcher
+ */
+export class DemandExchange {
+  /** The dispatcher may have messages for links, so another turn is due. Each turn begins by clearing it. */
+  isFlushDue = false;
+  readonly #context: LinkContext;
+  readonly #forwards: ForwardReader;
+  readonly #outages: SourceOutages;
+
+  constructor(context: LinkContext, forwards: ForwardReader, outages: SourceOutages) {
+    this.#context = context;
+    this.#forwards = forwards;
+    this.#outages = outages;
+  }
+
+  /** Sets all known local demand, before the first link announces any. */
+  start(): void {
+    const { demand } = this.#context;
+    demand.beginIncomplete();
+    this.updateLocalDemand();
+    demand.wantReplies(defaultHost);
+  }
+
+  /** Call it once all nodes have reported their demand or were given up, and the stored interests are copied. */
+  #complete(): void {
+    const { port, demand } = this.#context;
+    // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
+    // of that from the previous master.
+    for (const topic of port.state.endedTopics()) {
+      if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
+    }
+    demand.complete();
+  }
+
+  handleLinkAdded(link: BrokerLink): void {
+    const { port, demand } = this.#context;
+    const { host } = link.filter;
+    if (host !== defaultHost) demand.wantReplies(host);
+    demand.setLinks(host, port.forwards.exitsIn(host));
+    this.updateStaticQueues(link);
+  }
+
+  /** A link's static queues have no announced demand, so the dispatcher learns here that the link has come or gone. */
+  updateStaticQueues({ statics, filter }: BrokerLink): void {
+    if (statics.length === 0) return;
+    const { host } = filter;
+    const destinations = statics.map((name) => {
+      // A bare `>` has no kind that could carry the mark of a virtual host.
+      const markable = name === '>' && host !== defaultHost ? allQueues : name;
+      return inHost(host, markable);
+    });
+    this.#context.port.dispatch.handleDemandChange(destinations);
+    this.isFlushDue = true;
+  }
+
+  /** Names this broker's links in its general routes, so that other brokers know the ways around a filter. */
+  announceLinks(): void {
+    const { port, demand, linkOptions } = this.#context;
+    const hosts = new Set([...linkOptions.values()].map(({ filter }) => filter.host));
+    for (const host of hosts) demand.setLinks(host, port.forwards.exitsIn(host));
+  }
+
+  /** Call it after the link itself has handled the message. */
+  handleReceived(link: string, message: LinkMessage<ForwardedMessage>): void {
+    const { port, creditWatch } = this.#context;
+    if (message.type === 'handOver' || message.type === 'pass') {
+      if (message.creditKey !== null) creditWatch.markReceived(link, message.creditKey);
+    } else if (message.type === 'demand') {
+      this.#handleAnnouncement(link, message.announcement);
+    } else if (message.type === 'hello') {
+      // The neighbour may have given this broker's exclusive consumers their former rank.
+      const claimed = message.formerClaims?.queues.map(([queue]) => queue) ?? [];
+      port.dispatch.handleDemandChange(claimed);
+    }
+  }
+
+  #handleAnnouncement(link: string, announcement: DemandAnnouncement): void {
+    const { port, demand, links } = this.#context;
+    const hasGeneralRoutes = noteAnnouncedLinks(port.forwards, demand, links.get(link)!, announcement);
+    if (hasGeneralRoutes) this.announceLinks();
+    // The announcement is applied now, and not at the end of the turn, for three reasons:
+    //
+    // - Its interests must enter the log after the links that were just noted, and before the link's next message.
+    // - If this announcement reports that some demand has ended, the next one may remove the route that says so.
+    // - The memory check of the next announcement must count the interests of this one.
+    this.applyRemoteDemand();
+    if (completesDemand(announcement)) port.dispatch.handleLinkUp(link);
+  }
+
+  /** Takes over the changes in the demand of this broker's clients. */
+  updateLocalDemand(): void {
+    const { port, demand, interests, creditWatch } = this.#context;
+    for (const destination of port.localDemand.takeChanged()) {
+      const before = demand.localDemand(destination);
+      const local = port.localDemand.demandFor(destination);
+      const want = demand.claims.withClaim(local, destination, port.now());
+      demand.setDemand(destination, want);
+      creditWatch.markLocalChange(destination);
+      // The queue's exclusive consumer may have moved between a local client and a link.
+      const hasOtherClaim = want?.exclusive !== before?.exclusive;
+      // Or this broker has begun or ceased to collect a queue that others collect too.
+      const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
+      if (hasOtherClaim || hasCollectors) port.dispatch.handleDemandChange([destination]);
+    }
+    if (!demand.isComplete && port.localDemand.isComplete && interests.hasCopiedAll) this.#complete();
+  }
+
+  /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */
+  applyRemoteDemand(): void {
+    const { port, demand, interests, replaced, proposals, creditWatch } = this.#context;
+    const demanded = demand.takeChanges();
+    if (port.checksInvariants) for (const change of demanded) demand.checkRoute(change);
+
+    this.#forwards.handleDemandChanges(demanded);
+    const released = replaced.update(demanded, port.now());
+    const changes = interests.applyChanges(port.now(), released.length === 0 ? demanded : [...demanded, ...released]);
+    if (changes.length > 0) proposals.add(() => port.propose({ type: 'interests', changes }));
+
+    const queues = new Set<string>();
+    for (const { destination, broker } of demanded) {
+      if (isPresence(destination)) this.#outages.update(broker, hostOf(destination));
+      if (isQueueDemand(destination)) queues.add(destination);
+    }
+    if (queues.size === 0) return;
+    for (const queue of queues) creditWatch.markRemoteChange(queue, null);
+    port.dispatch.handleDemandChange(queues);
+    this.isFlushDue = true;
+  }
+
+  /** Lets the dispatcher use the credit that links have received, and the other links pass it on. */
+  useNewCredit(): void {
+    const { port, links, remoteDemand, creditWatch } = this.#context;
+    for (const [name, link] of links) {
+      for (const creditKey of link.takeResumed()) {
+        remoteDemand.resume(creditKey, name);
+        creditWatch.markRemoteChange(creditKey, name);
+      }
+    }
+    const resumed = remoteDemand.takeResumed();
+    const dispatcherHasWork = port.dispatch.handleNewCapacity(resumed);
+    if (dispatcherHasWork || resumed.length > 0 || creditWatch.isBehind) this.isFlushDue = true;
+  }
+}

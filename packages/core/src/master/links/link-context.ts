@@ -1,0 +1,96 @@
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import type { LinkPort } from '../../links/link-port.ts';
+import type { LinkedBroker } from '../../links/series-id.ts';
+import type { BrokerLink, MasterLinksOptions } from './broker-links.ts';
+import { CreditWatch } from './demand/credit-watch.ts';
+import { NetworkDemand } from './demand/network-demand.ts';
+import type { Link } from './protocol/link.ts';
+import { RemoteDemandPort } from './queues/remote-demand.ts';
+import { isCutOff } from './routing/announced-links.ts';
+import { InterestSynchronizer } from './routing/interest-synchronizer.ts';
+import { MessageRouter } from './routing/message-router.ts';
+import { isKeptInterest, ReplacedBrokers } from './routing/replaced-brokers.ts';
+import type { LinkOutbox } from './transfers/link-outbox.ts';
+import { WaitingProposals } from './waiting-proposals.ts';
+
+/** What the parts of `MasterLinks` share. It is in the master's memory only, and the next master builds it anew. */
+export interface LinkContext {
+  readonly port: LinkPort;
+  readonly self: LinkedBroker;
+  readonly options: MasterLinksOptions;
+
+  /** The links that were added, by name, whether they are up or not. Only `LinkRunner` changes these three maps. */
+  readonly links: Map<string, Link<ForwardedMessage>>;
+  readonly linkOptions: Map<string, BrokerLink>;
+  readonly outboxes: Map<string, LinkOutbox>;
+
+  /** Which broker wants which destination, and the best route to it. */
+  readonly demand: NetworkDemand;
+  /** Turns the demand for topics into interests in the log, which outlast the routes. */
+  readonly interests: InterestSynchronizer;
+  /** Keeps backlogs from a broker that has returned without its data. */
+  readonly replaced: ReplacedBrokers;
+  /** Chooses the link for a message. */
+  readonly router: MessageRouter;
+  /** Answers the dispatcher's questions about demand and credit. */
+  readonly remoteDemand: RemoteDemandPort;
+  /** Knows for which queues a link may have to grant credit. */
+  readonly creditWatch: CreditWatch;
+  /** Keeps what the links propose in order while the log accepts nothing. */
+  readonly proposals: WaitingProposals;
+  /**
+   * The series whose end `LinkReleases` has proposed, which may not be applied yet. A link must not continue such a
+   * series, because messages that it bound after that entry would be stuck.
+   */
+  readonly releasedSeries: WeakSet<object>;
+}
+
+/** See `InterestRules.isAnnouncing`. The first part of an announcement names every broker behind the link. */
+function isAnnouncing(
+  links: Iterable<Link<ForwardedMessage>>,
+  demand: NetworkDemand,
+  broker: string,
+  host: string,
+): boolean {
+  const leading = new Set(demand.linksTo(broker));
+  const learning = [...links].filter((link) => link.isLearningDemand && link.filter.host === host);
+  return learning.some(({ name, peer }) => peer === broker || leading.has(name));
+}
+
+export function createLinkContext(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions): LinkContext {
+  const { networkTtl, replayDelay, holdMs } = options;
+  const links = new Map<string, Link<ForwardedMessage>>();
+  const linkOptions = new Map<string, BrokerLink>();
+  const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl, founded: port.foundedAs });
+  const router = new MessageRouter(demand, links, replayDelay, port.forwards.routes);
+  const remoteDemand = new RemoteDemandPort({
+    demand,
+    router,
+    links,
+    prefersLocal: (link) => linkOptions.get(link)!.preferLocal,
+    isDeclared: (queue) => port.localDemand.isDeclared(queue),
+    now: () => port.now(),
+  });
+  const interests = new InterestSynchronizer(demand, port.state.interests(), holdMs, port.now(), {
+    hasFilters: (host) => port.forwards.routes.hasFilters(host),
+    isCutOff: (interest) => isCutOff(port.forwards, demand, interest),
+    isKept: (interest) => isKeptInterest(port.forwards, interest),
+    isAnnouncing: (broker, host) => isAnnouncing(links.values(), demand, broker, host),
+  });
+  return {
+    port,
+    self,
+    options,
+    links,
+    linkOptions,
+    outboxes: new Map(),
+    demand,
+    interests,
+    replaced: new ReplacedBrokers(port.forwards, demand, interests),
+    router,
+    remoteDemand,
+    creditWatch: new CreditWatch(port, demand, router, remoteDemand),
+    proposals: new WaitingProposals(port.outgoing),
+    releasedSeries: new WeakSet(),
+  };
+}

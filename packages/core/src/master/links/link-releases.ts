@@ -1,0 +1,90 @@
+import { defaultHost } from '@lockstep/kernel';
+
+import type { DemandExchange } from './demand/demand-exchange.ts';
+import type { LinkContext } from './link-context.ts';
+import { affectsFilters, isIncomingLink, isStillNeeded, linkOfReceived } from './link-status.ts';
+
+/** Interval between the checks whether removed links are still needed. */
+const removedCheckMs = 1000;
+
+/**
+ * Deletes what the log keeps about a link: its series, and its entry in `NetworkLinks`, which records its peer and its
+ * filter. Both outlast the link's connection and its entry in the settings, because the link may return. An operator
+ * can release a link at any time. The master releases a removed link of its own once nothing depends on it.
+ */
+export class LinkReleases {
+  /** When `releaseRemoved` is due; Infinity: no removed link is left. */
+  nextCheckMs = 0;
+  readonly #context: LinkContext;
+  readonly #exchange: DemandExchange;
+
+  constructor(context: LinkContext, exchange: DemandExchange) {
+    this.#context = context;
+    this.#exchange = exchange;
+  }
+
+  handleLinkRemoved(): void {
+    this.nextCheckMs = 0;
+  }
+
+  /** Releases the links that this broker no longer has in its settings, unless that could cost or repeat a message. */
+  releaseRemoved(): void {
+    const { port, links } = this.#context;
+    if (port.now() < this.nextCheckMs) return;
+    const removed = port.forwards.routes.own.filter(({ name }) => !isIncomingLink(name) && !links.has(name));
+    for (const route of removed) {
+      if (!isStillNeeded(port, route)) this.release(route.name);
+    }
+    this.nextCheckMs = removed.length === 0 ? Infinity : port.now() + removedCheckMs;
+  }
+
+  /** False: the log accepts no proposals now, and nothing has happened. */
+  release(link: string): boolean {
+    const { port, interests, releasedSeries } = this.#context;
+    const series = port.state.bound(link);
+    if (series !== null) {
+      // Without an answer from the receiver, each message that it has not confirmed returns, marked as doubtful.
+      const { id, settled } = series;
+      const isProposed = port.propose({
+        type: 'endSeries',
+        series: id,
+        received: settled,
+        refused: [],
+        isDoubtful: true,
+      });
+      if (!isProposed) return false;
+      releasedSeries.add(series);
+    }
+
+    // An entry without exits deletes the link from `NetworkLinks`.
+    if (!this.#staysKnown(link, series !== null))
+      port.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
+    this.#exchange.announceLinks();
+    // The link may have been the last way that admitted an interest.
+    interests.recheck();
+
+    if (isIncomingLink(link)) this.#endReceivedSeries(link);
+    return true;
+  }
+
+  #staysKnown(link: string, hadSeries: boolean): boolean {
+    const { port, links } = this.#context;
+    // A link of this broker stays in `NetworkLinks` as long as the settings have it.
+    if (!isIncomingLink(link)) return links.has(link);
+    // The link of another broker may return, and be the only way around a filter. If it can be such a way, an
+    // operator's first release only ends its series, and a second release deletes it from `NetworkLinks`.
+    return hadSeries && affectsFilters(port, link);
+  }
+
+  /**
+   * Ends the series that have arrived over the link, because the other broker may have removed the link. If that broker
+   * still has the link, it opens new series when it connects.
+   */
+  #endReceivedSeries(link: string): void {
+    const { port, links } = this.#context;
+    const isKnown = (name: string): boolean => links.has(name);
+    for (const { id, ended } of port.state.receivedSeries()) {
+      if (!ended && linkOfReceived(port, id, isKnown) === link) port.propose({ type: 'endReceived', series: id });
+    }
+  }
+}

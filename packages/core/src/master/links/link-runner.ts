@@ -1,0 +1,174 @@
+import { unqualifiedQueueOf } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import { canReroute } from './backlogs.ts';
+import type { BrokerLink, ConnectionPort } from './broker-links.ts';
+import { fitsDemand } from './demand/demand-memory.ts';
+import type { LinkContext } from './link-context.ts';
+import { peerStore } from './link-status.ts';
+import type { LinkInput, LinkStore } from './protocol/link-types.ts';
+import { Link } from './protocol/link.ts';
+import type { LinkAction } from './protocol/messages.ts';
+import type { SourceOutages } from './topics/source-outages.ts';
+import type { UnstoredRouter } from './topics/unstored-router.ts';
+import { isAddressed } from './transfers/forwarded-messages.ts';
+import { LinkOutbox } from './transfers/link-outbox.ts';
+
+/**
+ * Runs the links. A `Link` is a state machine without side effects: it takes an input, reads its `LinkStore`, and
+ * returns actions. This class provides the store, and performs the actions on the connection, the outbox and the log.
+ */
+export class LinkRunner {
+  /** A link has made the broker propose a new incarnation. */
+  hasRenewedIncarnation = false;
+  readonly #context: LinkContext;
+  readonly #connections: ConnectionPort;
+  readonly #unstored: UnstoredRouter;
+  readonly #outages: SourceOutages;
+
+  constructor(context: LinkContext, connections: ConnectionPort, unstored: UnstoredRouter, outages: SourceOutages) {
+    this.#context = context;
+    this.#connections = connections;
+    this.#unstored = unstored;
+    this.#outages = outages;
+  }
+
+  /** No link of that name may exist. */
+  add(added: BrokerLink): void {
+    const { port, self, options, demand, links, linkOptions, outboxes } = this.#context;
+    const { name } = added;
+    linkOptions.set(name, added);
+    outboxes.set(name, new LinkOutbox(added, port, demand, this.#connections));
+    const store = this.#createStore(name);
+    const complete = { ...added, self, checksInvariants: port.checksInvariants };
+    links.set(name, new Link(complete, demand, store, options.random, port.now()));
+  }
+
+  /** Closes the link's connection with the reason, and forgets the link. */
+  remove(name: string, reason: string): void {
+    const { links, linkOptions, outboxes, creditWatch } = this.#context;
+    this.step(name, { type: 'pause', reason });
+    linkOptions.delete(name);
+    links.delete(name);
+    outboxes.delete(name);
+    creditWatch.close(name);
+  }
+
+  /** Gives the link one input, and performs the actions that result. */
+  step(name: string, input: LinkInput<ForwardedMessage>): void {
+    const { port, links, outboxes, creditWatch } = this.#context;
+    // What waits in the outbox was meant for the previous connection.
+    if (input.type === 'connected' || input.type === 'disconnected') outboxes.get(name)!.clear();
+    const link = links.get(name)!;
+    const actions: LinkAction<ForwardedMessage>[] = [];
+    const { state, peer } = link;
+    link.step(input, port.now(), actions);
+    if ((state === 'open') !== (link.state === 'open'))
+      this.#outages.update(state === 'open' ? peer : link.peer, link.filter.host);
+    if (link.state !== 'open') creditWatch.close(name);
+    for (const action of actions) this.#perform(name, action);
+  }
+
+  /** Writes what is ready in the link's outbox to its connection. */
+  sendPending(name: string): void {
+    const outbox = this.#context.outboxes.get(name)!;
+    const unreadable = outbox.pump();
+    if (unreadable === null) return;
+    // A series has no gaps, so the connection can't go on without this message.
+    const reason = `message ${unreadable} of the series can't be read from the log`;
+    outbox.clear();
+    this.#connections.close(name, reason);
+    this.step(name, { type: 'disconnected', reason, refused: unreadable });
+  }
+
+  #perform(name: string, action: LinkAction<ForwardedMessage>): void {
+    const { port, outboxes, proposals } = this.#context;
+    switch (action.type) {
+      case 'connect':
+        this.#connections.connect(name);
+        break;
+      case 'close':
+        this.sendPending(name);
+        outboxes.get(name)!.clear();
+        this.#connections.close(name, action.reason);
+        break;
+      case 'send':
+      case 'sendBound':
+        outboxes.get(name)!.push(action);
+        break;
+      case 'propose': {
+        const { command } = action;
+        if (command.type === 'takeOver') {
+          const message = this.#withinFilter(name, command.message);
+          const transfer = message === command.message ? command : { ...command, message };
+          proposals.add(() => port.incoming.receiveMessage(transfer));
+        } else {
+          proposals.add(() => port.propose(command));
+        }
+        break;
+      }
+      case 'renewIncarnation':
+        this.#renewIncarnation(name, action.known);
+        break;
+      case 'passOn': {
+        const message = this.#withinFilter(name, action.message);
+        // It waits among the proposals, so that it overtakes no stored message that the log has not accepted yet.
+        proposals.add(() => this.#unstored.receive(message), message);
+        break;
+      }
+    }
+  }
+
+  /** A message for `A::Q` reaches the subscribers of `Q` only if the link's filter passes `Q`. */
+  #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
+    const { linkOptions, options } = this.#context;
+    const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;
+    if (queue === null || linkOptions.get(link)!.filter.passes(queue)) return message;
+    return { ...message, headerBlock: options.markWithheld(message.headerBlock) };
+  }
+
+  /**
+   * Proposes a new incarnation. If `renewals.pace` or the log does not permit that now, the link asks again after its
+   * next connection.
+   */
+  #renewIncarnation(name: string, known: number): void {
+    if (this.hasRenewedIncarnation) return;
+    const { port, options } = this.#context;
+    this.hasRenewedIncarnation = options.renewals.pace(this.#hostOf(name), () => port.renewIncarnation(known));
+  }
+
+  #createStore(name: string): LinkStore<ForwardedMessage> {
+    const { port, options, links, demand, interests, router, creditWatch, releasedSeries } = this.#context;
+    return {
+      bound: () => {
+        const series = port.state.bound(name);
+        return series === null || releasedSeries.has(series) ? null : series;
+      },
+      received: (key) => port.state.received(key),
+      isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
+      ...peerStore(port, links, name, (link) => this.#hostOf(link)),
+      refusalFor: (message) => port.incoming.refusalOf(message),
+      sharedRefusals: (series, refused) =>
+        port.incoming.sharedRefusals(series, refused).map(({ topics, numbers }) => ({
+          // The neighbour does not learn the names of topics that the link's filter keeps local.
+          topics: topics.filter((topic) => links.get(name)!.filter.passes(topic)),
+          numbers,
+        })),
+      receiverCapacities: (all) => {
+        if (all) creditWatch.open(name, this.#hostOf(name));
+        return creditWatch.receiverCapacities(name, links.get(name)!.peer);
+      },
+      countBinding: () => port.countBinding(name),
+      canReroute: () => canReroute(port, demand, router, name),
+      hasMemoryFor: (announcement) => {
+        const ofRoutes = demand.measure(name, announcement);
+        const ofInterests = interests.measure(name, this.#hostOf(name), announcement);
+        return fitsDemand(options.demandBytesMax, ofRoutes, ofInterests);
+      },
+    };
+  }
+
+  #hostOf(link: string): string {
+    return this.#context.linkOptions.get(link)!.filter.host;
+  }
+}

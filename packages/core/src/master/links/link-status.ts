@@ -1,0 +1,210 @@
+import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '../../links/hosted-ids.ts';
+import type { LinkPort } from '../../links/link-port.ts';
+import type { LinkList, NetworkLinks } from '../../links/network-links.ts';
+import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
+import { countDurable } from './backlogs.ts';
+import type { FurtherLink, LinkRefusal, RemoteCapacity } from './broker-links.ts';
+import { isCollecting, isTaking } from './demand/demand-route.ts';
+import type { NetworkDemand } from './demand/network-demand.ts';
+import type { LinkDetails, LinkStore } from './protocol/link-types.ts';
+import type { Link } from './protocol/link.ts';
+import { isOtherProduct } from './protocol/messages.ts';
+
+/** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
+const separator = '/';
+
+/**
+ * Returns the name of a link that another broker opens. It includes the broker's id, because many may use the same
+ * name.
+ */
+export function incomingLinkName({ broker, link }: { readonly broker: string; readonly link: string }): string {
+  return `${broker}${separator}${link}`;
+}
+
+/** Whether another broker opens the link of that name. */
+export function isIncomingLink(name: string): boolean {
+  return name.includes(separator);
+}
+
+/**
+ * Returns this broker's name for the link over which a series arrives. It applies only to links that other brokers
+ * open.
+ */
+export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: string) => boolean): string {
+  const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
+  return isKnown(hosted) || port.state.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
+}
+
+/** The series that arrive over links that other brokers open. */
+function incomingSeries(port: LinkPort): readonly SeriesId[] {
+  return [...port.state.receivedSeries()]
+    .filter(({ id, ended }) => !ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker))
+    .map(({ id }) => id);
+}
+
+/**
+ * Whether the link can be a way around a filter. It cannot if it is the only link of its virtual host, or if it leads
+ * to another product.
+ */
+function canBeDetour(port: LinkPort, { name, host, exits }: LinkList): boolean {
+  const { peer } = exits[0]!;
+  if (isOtherProduct(peer)) return false;
+  return (
+    port.forwards.routes.own.some((other) => other.host === host && other.name !== name) ||
+    incomingSeries(port).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
+  );
+}
+
+/** Whether the link can be a way around a filter that this broker knows. */
+export function affectsFilters(port: LinkPort, link: string): boolean {
+  const route = port.forwards.routes.ofLink(link);
+  return route !== undefined && port.forwards.routes.hasFilters(route.host) && canBeDetour(port, route);
+}
+
+/**
+ * Whether the release of a removed link could lose or repeat a message if the link returns. A release deletes the link
+ * from `NetworkLinks`. This broker then knows neither the way over that link nor the link's filter. If another link
+ * with a narrower filter is added, messages that wait for the removed link count as stopped on every way, and are
+ * dropped. And messages that the removed link's own filter stops would fill the forward queues.
+ */
+export function isStillNeeded(port: LinkPort, route: LinkList): boolean {
+  if (canBeDetour(port, route) || (port.state.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
+    return true;
+  const isBehind = (broker: string, host: string): boolean =>
+    port.forwards.routes.allLinksTo(broker, host).includes(route.name);
+  return (
+    port.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
+    port.state.interests().some((group) => isBehind(group.broker, group.host) && countDurable(group) > 0)
+  );
+}
+
+/**
+ * Lists the links that the log knows, but that have not been added in this mastership. These are the links of other
+ * brokers that have not connected yet, and removed links. A removed link is listed only if messages are bound to it, or
+ * if it is still in `NetworkLinks` and its virtual host has filters. `sinceMs`: when the mastership began.
+ */
+export function absentLinks(
+  port: LinkPort,
+  isKnown: (link: string) => boolean,
+  sinceMs: number,
+): readonly LinkDetails[] {
+  const names = new Set<string>();
+  for (const name of port.state.boundLinks())
+    if (isIncomingLink(name) || (port.state.bound(name)?.size ?? 0) > 0) names.add(name);
+  for (const { name, host } of port.forwards.routes.own) if (port.forwards.routes.hasFilters(host)) names.add(name);
+  for (const id of incomingSeries(port)) names.add(linkOfReceived(port, id, isKnown));
+  return [...names]
+    .filter((name) => !isKnown(name))
+    .map((name) => {
+      const series = port.state.bound(name);
+      const route = port.forwards.routes.ofLink(name);
+      const peer = series?.peer.broker ?? route?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
+      return {
+        name,
+        state: 'waiting',
+        peer,
+        downSinceMs: sinceMs,
+        lastError: null,
+        bound: series?.size ?? 0,
+        handedOver: 0,
+        taken: 0,
+      };
+    });
+}
+
+/**
+ * Returns the links between other brokers, as these have last announced them. Each is listed once, under the name of the
+ * own link that begins the shortest way to it.
+ */
+export function findFurtherLinks(routes: NetworkLinks): ReadonlyMap<string, readonly FurtherLink[]> {
+  const found = new Map(routes.own.map(({ name }): [string, FurtherLink[]] => [name, []]));
+  for (const host of new Set(routes.own.map((one) => one.host))) {
+    // The own link towards each broker, the nearest brokers first.
+    const reached = new Map<string, string>();
+    for (const { name, exits } of routes.own.filter((one) => one.host === host))
+      for (const { peer } of exits) reached.set(peer, name);
+    const listed = new Set<string>();
+    for (const [from, link] of reached)
+      for (const { peer: to } of routes.ofBroker(from, host)?.exits ?? []) {
+        if (!reached.has(to)) reached.set(to, link);
+        const ends = [from, to].toSorted().join();
+        if (!listed.has(ends)) found.get(link)!.push({ from, to });
+        listed.add(ends);
+      }
+  }
+  return found;
+}
+
+type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
+
+/** Lists the brokers that take messages of the queue, and how many each takes now. `isDeclared`: it is declared here. */
+export function remoteCapacityFor(
+  queue: string,
+  isDeclared: boolean,
+  demand: NetworkDemand,
+  links: Links,
+  nowMs: number,
+): readonly RemoteCapacity[] {
+  const capacityOver = (link: string, broker: string, room: number, isStatic: boolean): RemoteCapacity => {
+    const refusal = links
+      .get(link)
+      ?.lanes.list(nowMs)
+      .find(({ destination }) => destination === queue);
+    const messageBytesMax = links.get(link)?.messageBytesMax ?? Infinity;
+    const limit = messageBytesMax !== Infinity && { messageBytesMax };
+    if (refusal === undefined) return { link, broker, room, isStatic, refusedForMs: null, ...limit };
+    return { link, broker, room: 0, isStatic, refusedForMs: Math.max(0, refusal.retryMs - nowMs) };
+  };
+  if (isForwardQueue(queue)) {
+    const broker = bareName(queue);
+    const link = links.get(demand.findAnyRoute(hostOf(queue), broker)?.link ?? '');
+    if (link === undefined) return [];
+    return [capacityOver(link.name, broker, link.window.isOpen ? link.freeWindow(nowMs) : 0, false)];
+  }
+  const routes = demand.routesFor(queue).filter(({ route }) => !isDeclared || !isCollecting(route));
+  const wanted = routes.map(({ link, broker, route }) => ({
+    ...capacityOver(link, broker, links.get(link)?.capacityFor(route.destination, nowMs) ?? 0, false),
+    ...(route.want?.selectors && { selectors: route.want.selectors }),
+    ...(!isTaking(route) && { room: 0, isPaused: true }),
+  }));
+  const statics = [...links.values()]
+    .filter((link) => link.isStatic(queue))
+    .map((link) => capacityOver(link.name, link.details.peer ?? '', link.freeWindow(nowMs), true));
+  return [...wanted, ...statics];
+}
+
+/** Lists the lanes whose messages linked brokers refuse. */
+export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[] {
+  return [...links.values()].flatMap((link) =>
+    link.lanes.list(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
+  );
+}
+
+/** The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. */
+export function peerStore(
+  port: LinkPort,
+  links: Links,
+  link: string,
+  hostOfLink: (link: string) => string,
+): Pick<LinkStore<ForwardedMessage>, 'receiverOf' | 'latestIncarnation' | 'isTwin'> {
+  const host = hostOfLink(link);
+  const isRival = ({ name }: { name: string }): boolean => name !== link && hostOfLink(name) === host;
+  return {
+    receiverOf: ({ broker, incarnation }) =>
+      host !== defaultHost ? { broker, incarnation, hostMark: hostMarkOf(host) } : { broker, incarnation },
+    latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
+      const peer = port.state.bound(link)?.peer;
+      let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
+      const group = port.state.interests().find((one) => one.broker === broker && one.host === host);
+      for (const { since } of group?.byDestination.values() ?? []) latest = Math.max(latest, since[0]);
+      return latest;
+    },
+    isTwin: ({ broker, incarnation }) =>
+      [...links.values()].some(
+        (other) => other.peer === broker && other.peerIncarnation !== incarnation && isRival(other),
+      ),
+  };
+}

@@ -1,0 +1,296 @@
+import { assert } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import type { InterestChange } from '../../links/link-command.ts';
+import type { LinkOverflow, LinkPort, OversizedMessages, RemoteBacklog } from '../../links/link-port.ts';
+import type { LinkedBroker } from '../../links/series-id.ts';
+import { awayBacklogs, purgeBacklog } from './backlogs.ts';
+import type {
+  BrokerLink,
+  ConnectionPort,
+  FurtherLink,
+  LinkRefusal,
+  LostDemand,
+  MasterLinksOptions,
+  RemoteCapacity,
+} from './broker-links.ts';
+import { DemandExchange } from './demand/demand-exchange.ts';
+import { createLinkContext } from './link-context.ts';
+import type { LinkContext } from './link-context.ts';
+import { LinkReleases } from './link-releases.ts';
+import { LinkRunner } from './link-runner.ts';
+import { absentLinks, findFurtherLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import type { LinkDetails, LinkInput } from './protocol/link-types.ts';
+import { forwardQueueIn } from './routing/replaced-brokers.ts';
+import type { EndedSubscriptions } from './routing/replaced-brokers.ts';
+import { ForwardReader, retryMs } from './topics/forward-reader.ts';
+import { SourceOutages } from './topics/source-outages.ts';
+import { UnstoredRouter } from './topics/unstored-router.ts';
+
+/**
+ * All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. This class decides
+ * the order of the work, and its parts do it:
+ *
+ *   `LinkRunner`      steps each link, and performs its actions
+ *   `DemandExchange`  carries demand and credit between the links and this broker
+ *   `ForwardReader`   binds stored topic messages to links
+ *   `UnstoredRouter`  routes the messages that are not stored
+ *   `LinkReleases`    deletes what the log keeps about a link that is gone
+ *   `SourceOutages`   tells subscribers of the messages that they have missed in a long outage
+ *
+ * For example, a message waits in /queue/jobs here, and a worker subscribes to that queue at the broker in Lyon:
+ *
+ * 1. `notify` brings Lyon's announcement, and then its credit. `DemandExchange` tells the dispatcher about both.
+ * 2. The broker's next `flush` dispatches the message to the link, and proposes to bind it.
+ * 3. In the first `processTurn` after the commit, the link finds a new number in its series, and puts the transfer into
+ *    its outbox. The end of that turn sends it.
+ * 4. `notify` brings Lyon's confirmation. The link proposes to settle the number, which deletes the message here.
+ */
+export class MasterLinks {
+  readonly #context: LinkContext;
+  readonly #runner: LinkRunner;
+  readonly #exchange: DemandExchange;
+  readonly #forwards: ForwardReader;
+  readonly #releases: LinkReleases;
+  readonly #outages: SourceOutages;
+  readonly #startedMs: number;
+
+  /**
+   * Returns null until this broker's identity is committed, and all its nodes have reported their demand or are silent.
+   */
+  static open(port: LinkPort, options: MasterLinksOptions, connections: ConnectionPort): MasterLinks | null {
+    const self = port.identify(options.broker);
+    if (self === null || !port.localDemand.isUsable) return null;
+    return new MasterLinks(port, self, options, connections);
+  }
+
+  private constructor(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions, connections: ConnectionPort) {
+    const context = createLinkContext(port, self, options);
+    const unstored = new UnstoredRouter(context);
+    this.#context = context;
+    this.#startedMs = port.now();
+    this.#outages = new SourceOutages(context);
+    this.#runner = new LinkRunner(context, connections, unstored, this.#outages);
+    this.#forwards = new ForwardReader(context);
+    this.#exchange = new DemandExchange(context, this.#forwards, this.#outages);
+    this.#releases = new LinkReleases(context, this.#exchange);
+    this.#exchange.start();
+    port.connect(context.remoteDemand, (message) => unstored.send(message));
+  }
+
+  /** Adds a link, or replaces one that has new options. */
+  add(link: BrokerLink): void {
+    this.remove(link.name, 'the link was changed');
+    this.#runner.add(link);
+    this.#exchange.handleLinkAdded(link);
+  }
+
+  /**
+   * Closes the link with a reason for the remote broker. Its bound messages wait until a link of that name is added, or
+   * until `release`.
+   */
+  remove(name: string, reason: string): void {
+    const link = this.#context.linkOptions.get(name);
+    if (link === undefined) return;
+    this.#runner.remove(name, reason);
+    this.#releases.handleLinkRemoved();
+    this.#exchange.updateStaticQueues(link);
+  }
+
+  /** Reports an event of the link's connection, or an operator's command. It does nothing if the link was removed. */
+  notify(name: string, input: LinkInput<ForwardedMessage>): void {
+    const state = this.#context.links.get(name)?.state;
+    if (state === undefined) return;
+    // The remote broker has given up the previous connection, even if this side has not noticed.
+    const replacesConnection = input.type === 'connected' && (state === 'open' || state === 'greeting');
+    if (replacesConnection)
+      this.#runner.step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
+    this.#runner.step(name, input);
+    if (input.type === 'received') this.#exchange.handleReceived(name, input.message);
+  }
+
+  /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
+  processTurn(): void {
+    const { port, links, outboxes, interests, proposals, creditWatch } = this.#context;
+    this.#exchange.isFlushDue = false;
+
+    // What the log did not accept in earlier turns goes before all new proposals.
+    proposals.retry();
+    if (!interests.hasCopiedAll) interests.copySome();
+
+    // The links learn what local clients want and can take, so that their ticks announce it and grant credit.
+    this.#exchange.updateLocalDemand();
+    for (const queue of port.localDemand.takeChangedCapacity()) creditWatch.markCapacity(queue);
+    for (const name of [...links.keys()]) this.#runner.step(name, { type: 'tick' });
+
+    // A tick can close a link, which removes the routes over it.
+    this.#exchange.applyRemoteDemand();
+    this.#outages.reportDue();
+    // A release proposes directly, and must not overtake proposals that wait.
+    if (proposals.isEmpty) this.#releases.releaseRemoved();
+
+    // Topics use the windows of the links now. The dispatcher gives the rest to queues in the broker's next `flush`.
+    this.#forwardTopics();
+    this.#exchange.useNewCredit();
+
+    for (const [name, outbox] of [...outboxes]) {
+      if (outbox.awaitsAnnouncement) this.#runner.step(name, { type: 'announce' });
+      this.#runner.sendPending(name);
+    }
+    if (port.checksInvariants) this.#checkInvariants();
+  }
+
+  #forwardTopics(): void {
+    const { port, links, outboxes } = this.#context;
+    this.#forwards.beginTurn();
+    for (const [name, link] of links) {
+      const outbox = outboxes.get(name)!;
+      // A non-stored message has a fixed place in the order of the log, for all brokers. While such messages wait, the
+      // stored messages must therefore keep that order too.
+      const firstWaitingPosition = this.#forwards.read(link, outbox.hasUnstored);
+      // Stored messages that are being bound are not in the outbox yet, and the non-stored ones must not overtake them.
+      if (port.forwards.isBinding(name)) continue;
+      outbox.releaseUnstored(firstWaitingPosition);
+    }
+  }
+
+  #checkInvariants(): void {
+    const { links, demand, interests } = this.#context;
+    for (const [name, { state }] of links)
+      assert((state === 'open') === demand.hasNeighbour(name), 'exactly the open links exchange demand');
+    interests.checkInvariants();
+  }
+
+  /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
+  get nextTurnInMs(): number {
+    const { port, links, demand, interests, proposals } = this.#context;
+    if (this.#exchange.isFlushDue || demand.hasMoreChanges || !interests.hasCopiedAll) return 0;
+    if (!proposals.isEmpty) return retryMs;
+    let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
+    for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);
+    return Math.max(0, nextMs - port.now());
+  }
+
+  /** The broker takes a new incarnation. The caller closes these links and their connections, and opens new ones. */
+  get isOutdated(): boolean {
+    return this.#runner.hasRenewedIncarnation;
+  }
+
+  close(): void {
+    const { port, outboxes, proposals } = this.#context;
+    for (const outbox of outboxes.values()) outbox.clear();
+    proposals.close();
+    port.close();
+  }
+
+  // What operators see.
+
+  get details(): readonly LinkDetails[] {
+    const { port, links } = this.#context;
+    const absent = absentLinks(port, (name) => links.has(name), this.#startedMs);
+    const added = [...links.values()].map(({ details }) => details);
+    return [...added, ...absent];
+  }
+
+  /** Other brokers with demand for that queue. */
+  remoteDemand(queue: string): readonly RemoteCapacity[] {
+    const { port, links, demand } = this.#context;
+    return remoteCapacityFor(queue, port.localDemand.isDeclared(queue), demand, links, port.now());
+  }
+
+  /** Messages that wait here because a linked broker refuses them. */
+  get refusals(): readonly LinkRefusal[] {
+    const { port, links } = this.#context;
+    return linkRefusals(links, port.now());
+  }
+
+  get oversized(): readonly OversizedMessages[] {
+    return [...this.#forwards.oversized.list(), ...this.#context.port.dispatch.listOversized()];
+  }
+
+  /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */
+  lostDemand(queue: string): readonly LostDemand[] {
+    const routes = this.#context.demand.lostRoutesFor(queue);
+    return routes.map(({ link, broker, route }) => ({ link, broker, over: route.path.slice(0, -1) }));
+  }
+
+  /** What this broker keeps for others that can't be reached. */
+  get awayBacklogs(): readonly RemoteBacklog[] {
+    const { port, demand } = this.#context;
+    return awayBacklogs(port, demand);
+  }
+
+  get endedSubscriptions(): readonly EndedSubscriptions[] {
+    const { port, replaced } = this.#context;
+    return replaced.listEnded(port.now());
+  }
+
+  /** See `IncomingPort.overflows`. */
+  get overflows(): readonly LinkOverflow[] {
+    return this.#context.port.incoming.overflows;
+  }
+
+  /** See `findFurtherLinks`. */
+  get furtherLinks(): ReadonlyMap<string, readonly FurtherLink[]> {
+    return findFurtherLinks(this.#context.port.forwards.routes);
+  }
+
+  // What operators command.
+
+  /**
+   * Ends the interests and deletes the messages that `awayBacklogs` counts for the broker. If it returns, its interests
+   * begin anew. Returns false if the log accepts no such proposals now.
+   */
+  discardBacklog(broker: string): boolean {
+    const { port, links, demand, interests, replaced, proposals } = this.#context;
+    // Changes of interests take effect in the order of their proposals.
+    if (!proposals.isEmpty || !port.forwards.mayRemove) return false;
+    const reachedHosts = demand.reachedIn(broker);
+    const isAwayIn = (host: string): boolean => !reachedHosts.has(host);
+    const isLostIn = (host: string): boolean => isAwayIn(host) || port.forwards.kept.has(forwardQueueIn(host, broker));
+    const hasEnded = interests.endAll(broker, (changes) => this.#proposeInterests(changes), isLostIn);
+    if (!hasEnded) return false;
+    const isOpen = (link: string): boolean => links.get(link)?.state === 'open';
+    purgeBacklog(port, broker, isAwayIn, isOpen);
+    for (const host of reachedHosts) replaced.discard(forwardQueueIn(host, broker));
+    return true;
+  }
+
+  /** See `ReplacedBrokers.handOver`. It applies to all virtual hosts in which that broker is reached. */
+  handOverBacklog(broker: string): number {
+    const { demand, replaced } = this.#context;
+    let topics = 0;
+    for (const host of demand.reachedIn(broker)) {
+      const queue = forwardQueueIn(host, broker);
+      topics += replaced.handOver(queue);
+      this.#forwards.reconsider(queue, null);
+    }
+    return topics;
+  }
+
+  /** See `OversizedForwards.discard`. */
+  discardOversized(broker: string): number | null {
+    return this.#forwards.oversized.discard(broker);
+  }
+
+  /** Ends the interests in a virtual host that has no links any more. Repeat the call until no interest is left. */
+  discardHost(host: string): void {
+    const { interests, proposals } = this.#context;
+    if (!proposals.isEmpty) return;
+    interests.endHost(host, (changes) => this.#proposeInterests(changes));
+  }
+
+  #proposeInterests(changes: readonly InterestChange[]): boolean {
+    return this.#context.port.propose({ type: 'interests', changes });
+  }
+
+  /**
+   * Takes back the messages bound to the link, which may then be delivered twice. A link that another broker opens is
+   * also forgotten until that broker connects again. Returns false if the log accepts no proposals now.
+   */
+  release(link: string): boolean {
+    const isReleased = this.#releases.release(link);
+    if (isReleased && isIncomingLink(link)) this.remove(link, 'an operator has released the link');
+    return isReleased;
+  }
+}

@@ -1,0 +1,169 @@
+import { assert } from '@lockstep/kernel';
+
+import type { RefusedNumber, SeriesProgress, SharedRefusal, TransferRefusal } from '../../../links/received-series.ts';
+import { compareSeries, receivedSeriesKey } from '../../../links/series-id.ts';
+import type { SeriesId } from '../../../links/series-id.ts';
+import { GrantedCredit } from './link-credit.ts';
+import type { ReceiverCapacity } from './link-credit.ts';
+import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
+
+/** The committed state that the receiving side of a link reads. */
+export interface ReceivingStore<M> {
+  /** Committed progress of the series from that broker over that link; undefined: it has never sent any. */
+  received(key: string): SeriesProgress | undefined;
+  /** Why the message is refused; null: it is accepted. */
+  refusalFor(message: M): TransferRefusal | null;
+  /** See `IncomingPort.sharedRefusals`. */
+  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
+}
+
+/**
+ * A proposal that is not committed after this time counts as lost, and the receiver asks the sender for the message
+ * again. The time doubles with each repetition.
+ */
+const stalledMs = 1000;
+const stalledMsMax = 30_000;
+
+type HandOver<M> = Extract<LinkMessage<M>, { type: 'handOver' }>;
+
+/**
+ * Receives messages that the remote broker transfers. Replies depend on committed state only, so every request can be
+ * repeated.
+ */
+export class IncomingMessages<M> {
+  readonly #store: ReceivingStore<M>;
+  readonly #granted = new GrantedCredit();
+  /** Series whose `begin` and `end` still need a reply. */
+  #beginningSeries: SeriesId | null = null;
+  #endingSeries: SeriesId | null = null;
+  /** The series that is open now. */
+  #series: SeriesId | null = null;
+  #confirmedUpTo = 0;
+  #confirmedCount: number;
+  #proposedUpTo = 0;
+  #lastProgressMs = 0;
+  #retryDelayMs = stalledMs;
+
+  /** `confirmedBefore`: messages that were confirmed on earlier connections. */
+  constructor(store: ReceivingStore<M>, confirmedBefore: number = 0) {
+    this.#store = store;
+    this.#confirmedCount = confirmedBefore;
+  }
+
+  /** When `pump` must be called even if nothing was committed; Infinity: not at all. */
+  get nextMs(): number {
+    return this.#isWaiting ? this.#lastProgressMs + this.#retryDelayMs : Infinity;
+  }
+
+  /** Messages that were stored. */
+  get confirmedCount(): number {
+    return this.#confirmedCount;
+  }
+
+  beginSeries(series: SeriesId, nowMs: number, out: LinkAction<M>[]): void {
+    this.#beginningSeries = series;
+    out.push({ type: 'propose', command: { type: 'beginReceived', series } });
+    this.pump(nowMs, out);
+  }
+
+  endSeries(series: SeriesId, nowMs: number, out: LinkAction<M>[]): void {
+    this.#endingSeries = series;
+    this.#series = null;
+    out.push({ type: 'propose', command: { type: 'endReceived', series } });
+    this.pump(nowMs, out);
+  }
+
+  /** Returns false if the remote broker has not begun this series. */
+  receiveTransfer(
+    { series, number, settled, creditKey, isRetry: isMarked = false, message }: HandOver<M>,
+    { isBridge }: LinkHello,
+    nowMs: number,
+    out: LinkAction<M>[],
+  ): boolean {
+    if (this.#series === null || compareSeries(series, this.#series) !== 0) return false;
+    this.countReceived(creditKey);
+    if (!this.#isWaiting) this.#lastProgressMs = nowMs;
+    this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
+    const refusal = this.#store.refusalFor(message);
+    const isRetry = isBridge === true ? undefined : isMarked;
+    out.push({
+      type: 'propose',
+      command: { type: 'takeOver', series, number, settled, refusal, isRetry, message },
+    });
+    return true;
+  }
+
+  /** Counts an arrived message against the credit of `creditKey`; null: it uses none. */
+  countReceived(creditKey: string | null): void {
+    if (creditKey !== null) this.#granted.countReceived(creditKey);
+  }
+
+  /** Grants credit for these destinations and patterns. */
+  grantCredit(available: Iterable<ReceiverCapacity>, out: LinkAction<M>[]): void {
+    const limits: [string, number][] = [];
+    const creditKeys: string[] = [];
+    for (const credit of available) {
+      if (credit.isEnded === true) {
+        if (this.#granted.close(credit.creditKey)) creditKeys.push(credit.creditKey);
+        continue;
+      }
+      const limit = this.#granted.updateLimit(credit);
+      if (limit !== null) limits.push([credit.creditKey, limit]);
+    }
+    if (creditKeys.length > 0) out.push({ type: 'send', message: { type: 'closeCredit', creditKeys } });
+    if (limits.length > 0) out.push({ type: 'send', message: { type: 'grant', limits } });
+  }
+
+  /** Sends the replies that are due. Call it whenever an entry may have been committed. */
+  pump(nowMs: number, out: LinkAction<M>[]): void {
+    if (this.#beginningSeries !== null) this.#answerBegin(this.#beginningSeries, out);
+    if (this.#endingSeries !== null) this.#answerEnd(this.#endingSeries, out);
+    const progress = this.#series === null ? undefined : this.#store.received(receivedSeriesKey(this.#series));
+    if (progress === undefined) return;
+    if (progress.received > this.#confirmedUpTo) {
+      const refused = progress.refused.filter(({ number }) => number > this.#confirmedUpTo);
+      this.#confirmedCount += progress.received - this.#confirmedUpTo - refused.length;
+      this.#confirmedUpTo = progress.received;
+      this.#lastProgressMs = nowMs;
+      this.#retryDelayMs = stalledMs;
+      const taken = { type: 'taken', upTo: progress.received, refused } as const;
+      const shared = this.#store.sharedRefusals(progress.id, refused);
+      out.push({ type: 'send', message: shared.length === 0 ? taken : { ...taken, shared } });
+    } else if (nowMs >= this.nextMs) {
+      this.#proposedUpTo = progress.received;
+      this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, stalledMsMax);
+      out.push({ type: 'send', message: { type: 'progress', progress } });
+    }
+  }
+
+  checkInvariants(): void {
+    if (this.#series === null) return;
+    const progress = this.#store.received(receivedSeriesKey(this.#series));
+    assert(progress !== undefined, 'a series is open only after its beginning is committed');
+    const order = compareSeries(progress.id, this.#series);
+    assert(order >= 0, 'the committed series of a sender never goes back');
+    assert(order > 0 || this.#confirmedUpTo <= progress.received, 'only committed numbers are confirmed');
+  }
+
+  get #isWaiting(): boolean {
+    return this.#series !== null && this.#proposedUpTo > this.#confirmedUpTo;
+  }
+
+  #answerBegin(series: SeriesId, out: LinkAction<M>[]): void {
+    const progress = this.#store.received(receivedSeriesKey(series));
+    if (progress === undefined || compareSeries(progress.id, series) < 0) return;
+    this.#beginningSeries = null;
+    this.#series = compareSeries(progress.id, series) === 0 && !progress.ended ? series : null;
+    this.#confirmedUpTo = this.#proposedUpTo = progress.received;
+    out.push({ type: 'send', message: { type: 'progress', progress } });
+  }
+
+  #answerEnd(series: SeriesId, out: LinkAction<M>[]): void {
+    const progress = this.#store.received(receivedSeriesKey(series));
+    if (progress === undefined) return;
+    const order = compareSeries(progress.id, series);
+    if (order < 0 || (order === 0 && !progress.ended)) return;
+    this.#endingSeries = null;
+    out.push({ type: 'send', message: { type: 'ended', series, progress } });
+  }
+}

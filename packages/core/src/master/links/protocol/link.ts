@@ -1,0 +1,478 @@
+import { assert } from '@lockstep/kernel';
+import type { Random } from '@lockstep/kernel';
+
+import { isHostedId } from '../../../links/hosted-ids.ts';
+import { LinkFilter } from '../../../links/link-filter.ts';
+import type { RefusedNumber, SharedRefusal } from '../../../links/received-series.ts';
+import { joinComposite } from '../../../model/destinations/composite.ts';
+import { completesDemand, presenceIn } from '../demand/demand-route.ts';
+import type { FormerClaims } from '../demand/demand-route.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { LinkCapacity } from '../routing/message-router.ts';
+import { checkAction } from './check-action.ts';
+import { checkIncarnation } from './check-incarnation.ts';
+import { HeldLanes, unaddressed } from './held-lanes.ts';
+import type { Lane } from './held-lanes.ts';
+import { IncomingMessages } from './incoming-messages.ts';
+import { faultTexts } from './link-fault.ts';
+import type { LinkFault } from './link-fault.ts';
+import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-types.ts';
+import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
+import { addresseesOf, OutgoingMessages } from './outgoing-messages.ts';
+import { ReconnectTimer } from './reconnect-timer.ts';
+import { RateLimit } from './send-window.ts';
+import type { SendWindow } from './send-window.ts';
+
+/**
+ * One end of a link between two logical brokers, on the master. It takes events and returns actions; its caller has the
+ * connections, the log and the clock. After any failure on either side, the next connection continues from what both
+ * sides have committed.
+ */
+export class Link<M> implements LinkCapacity {
+  readonly lanes: HeldLanes;
+  readonly #options: LinkOptions;
+  readonly #demand: NetworkDemand;
+  readonly #store: LinkStore<M>;
+  readonly #outgoing: OutgoingMessages<M>;
+  #incoming: IncomingMessages<M>;
+  readonly #reconnect: ReconnectTimer;
+  readonly #statics: LinkFilter | null;
+  readonly #rateLimit: RateLimit;
+  /** When the rate limit allows the next message. */
+  #rateLimitedUntilMs = 0;
+  #nowMs: number;
+  #state: LinkPhase = 'waiting';
+  #peer: LinkHello | null = null;
+  #lastPeer: string | null = null;
+  #formerClaims: FormerClaims | null = null;
+  #retryMs = 0;
+  #nextAnnouncementMs = 0;
+  /** When the connection was lost, or this mastership began; null: the link is up. */
+  #downSinceMs: number | null;
+  #upSinceMs = 0;
+  /** The remote broker has received credit for all destinations on this connection. */
+  #hasGrantedAll = false;
+  /** The remote broker has begun to announce its demand on this connection. */
+  #hasRemoteDemand = false;
+  /** The remote broker has completed its first announcement on this connection. */
+  #hasAllRemoteDemand = false;
+  #isRerouting = false;
+  #resumed: string[] = [];
+  #released: Lane[] = [];
+  #lastError: LinkDetails['lastError'] = null;
+
+  constructor(options: LinkOptions, demand: NetworkDemand, store: LinkStore<M>, random: Random, nowMs: number) {
+    this.#options = options;
+    this.#downSinceMs = this.#nowMs = nowMs;
+    const { statics: include } = options;
+    this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
+    // The lanes of a link to another product have no rounds: its bridge decides with `admits` how many messages follow
+    // a refusal.
+    this.lanes = new HeldLanes(options.refusalPause, options.admits === undefined ? options.inFlightMax : 0);
+    this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
+    this.#demand = demand;
+    this.#store = store;
+    this.#outgoing = new OutgoingMessages(options.self, options.name, store, this.lanes, options.windowBytesMin);
+    this.#incoming = new IncomingMessages(store);
+    this.#reconnect = new ReconnectTimer(options.reconnect, random);
+  }
+
+  get name(): string {
+    return this.#options.name;
+  }
+
+  /** The remote broker's id; empty before its hello. */
+  get peer(): string {
+    return this.#peer?.broker ?? '';
+  }
+
+  get peerIncarnation(): number {
+    return this.#peer?.incarnation ?? 0;
+  }
+
+  get state(): LinkPhase {
+    return this.#state;
+  }
+
+  get details(): LinkDetails {
+    const bound = this.#store.bound();
+    return {
+      name: this.name,
+      state: this.#state,
+      peer: this.#peer?.broker ?? bound?.peer.broker ?? this.#lastPeer,
+      downSinceMs: this.#downSinceMs,
+      lastError: this.#lastError,
+      bound: bound?.size ?? 0,
+      handedOver: this.#outgoing.confirmedCount,
+      taken: this.#incoming.confirmedCount,
+    };
+  }
+
+  /** When the next `tick` is due; Infinity: time alone changes nothing. */
+  get nextMs(): number {
+    if (this.#state !== 'open') {
+      const rerouteAfterMs =
+        this.#downSinceMs === null || this.#isRerouting ? Infinity : this.#downSinceMs + this.#options.rerouteAfterMs;
+      const retryMs = this.#state === 'waiting' && this.#options.connects ? this.#retryMs : Infinity;
+      return Math.min(retryMs, this.#store.canReroute() ? rerouteAfterMs : Infinity);
+    }
+    const rateMs = this.#rateLimitedUntilMs > this.#nowMs ? this.#rateLimitedUntilMs : Infinity;
+    return Math.min(
+      this.#incoming.nextMs,
+      rateMs,
+      this.isSending ? this.lanes.dueMs : Infinity,
+      this.#hasPendingDemand ? this.#nextAnnouncementMs : Infinity,
+    );
+  }
+
+  /** Whether messages may be bound to the link now. */
+  get isSending(): boolean {
+    return this.#state === 'open' && this.#outgoing.isOpen;
+  }
+
+  /** Whether the link is up, and parts of the remote broker's first announcement are still to come. */
+  get isLearningDemand(): boolean {
+    return this.#options.sends && this.#peer?.takes === true && !this.#hasAllRemoteDemand;
+  }
+
+  get messageBytesMax(): number {
+    return this.#options.messageBytesMax;
+  }
+
+  get filter(): LinkFilter {
+    return this.#options.filter;
+  }
+
+  /** Limits the stored messages in flight. The caller reserves their bytes. */
+  get window(): SendWindow {
+    return this.#outgoing.window;
+  }
+
+  /** Returns the destinations and patterns that have got credit, or are no longer refused, since the last call. */
+  takeResumed(): readonly string[] {
+    return this.#resumed.length === 0 ? this.#resumed : this.#resumed.splice(0);
+  }
+
+  /** Returns the lanes of topics and replies that are no longer held since the last call. */
+  takeReleased(): readonly Lane[] {
+    return this.#released.length === 0 ? this.#released : this.#released.splice(0);
+  }
+
+  passes(destination: string, bytes: number): boolean {
+    if (bytes > this.#options.messageBytesMax || this.lanes.isHeld(destination, unaddressed)) return false;
+    return this.#options.filter.passes(destination) && this.#options.admits?.(destination, bytes) !== false;
+  }
+
+  capacityFor(creditKey: string, nowMs: number): number {
+    return Math.min(this.#outgoing.credit.availableFor(creditKey), this.freeWindow(nowMs));
+  }
+
+  forwardableFor(creditKey: string, backlog: number | null): number {
+    const { credit } = this.#outgoing;
+    const available = Math.min(credit.availableFor(creditKey), this.#options.inFlightMax);
+    if (backlog === null || available === 0) return available;
+    // Messages wait here because the line is busy. For each of them that leaves, this broker accepts one more from
+    // other links, so that a message of a higher priority does not wait there for the next grant.
+    return Math.max(0, Math.min(credit.lastGranted(creditKey), this.#options.inFlightMax) - backlog);
+  }
+
+  /** Messages of any destination that may be bound before the remote broker confirms more. */
+  freeWindow(nowMs: number): number {
+    if (!this.isReady(nowMs)) return 0;
+    return Math.max(0, this.#options.inFlightMax - this.#store.bound()!.size - this.#outgoing.credit.reservedCount);
+  }
+
+  /** Whether the link has messages in transfer or cannot send, while the remote broker refuses nothing. */
+  isBusy(nowMs: number): boolean {
+    return this.freeWindow(nowMs) < this.#options.inFlightMax && this.lanes.list(nowMs).length === 0;
+  }
+
+  /** Whether the link takes messages now, as far as its window is free for the stored ones. */
+  isReady(nowMs: number): boolean {
+    return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
+  }
+
+  hasRefusedLately(queue: string): boolean {
+    return this.lanes.hasRefusedLately(queue, unaddressed);
+  }
+
+  isStatic(destination: string): boolean {
+    return this.#statics?.passes(destination) ?? false;
+  }
+
+  /**
+   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `creditKey`: the one that
+   * `MessageRouter` chose; null: the message is of a topic.
+   */
+  reserve(creditKey: string | null, bytes: number, nowMs: number): void {
+    if (this.#options.checksInvariants === true) {
+      assert(this.freeWindow(nowMs) > 0, 'a message is bound only to an open link with a free window');
+      assert(creditKey === null || this.capacityFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
+    }
+    this.#outgoing.credit.reserve(creditKey);
+    this.spendRate(bytes, nowMs);
+  }
+
+  /** Counts a message against the link's rate limit. `reserve` includes it. */
+  spendRate(bytes: number, nowMs: number): void {
+    this.#rateLimit.spend(bytes, nowMs);
+    this.#rateLimitedUntilMs = this.#rateLimit.nextMs(nowMs);
+  }
+
+  /** Cancels a reservation whose message was not bound to the link. */
+  cancelReservation(creditKey: string | null): void {
+    this.#outgoing.credit.cancelReservation(creditKey);
+  }
+
+  /** Appends the resulting actions to `out`. */
+  step(input: LinkInput<M>, nowMs: number, out: LinkAction<M>[]): void {
+    const first = out.length;
+    this.#nowMs = nowMs;
+    switch (input.type) {
+      case 'connected':
+        this.#sendHello(out);
+        break;
+      case 'disconnected':
+        this.#disconnect(input.reason, input.refused, false, nowMs);
+        break;
+      case 'received':
+        // Messages that were still arriving when the link was closed are dropped.
+        if (this.#state === 'greeting' || this.#state === 'open') this.#receive(input.message, nowMs, out);
+        break;
+      case 'tick':
+        this.#tick(nowMs, out);
+        break;
+      case 'announce':
+        if (this.#demand.progressOf(this.name)?.isWithinBatch === false) this.#sendAnnouncement(nowMs, out);
+        break;
+      case 'pause':
+        if (this.#state !== 'waiting' && this.#state !== 'paused')
+          out.push({ type: 'close', reason: input.reason ?? 'paused' });
+        this.#disconnect('paused', null, false, nowMs);
+        this.#state = 'paused';
+        break;
+      case 'resume':
+        if (this.#state === 'paused') this.#state = 'waiting';
+        this.#retryMs = nowMs;
+        break;
+    }
+    if (this.#options.checksInvariants === true) this.#checkInvariants(out.slice(first));
+  }
+
+  #checkInvariants(actions: readonly LinkAction<M>[]): void {
+    const isOpen = this.#state === 'open';
+    assert(isOpen === (this.#peer !== null), 'a link is open from the hello to the end of the connection');
+    assert(isOpen === (this.#downSinceMs === null), 'a link that is not open knows since when');
+    assert(isOpen || !this.#outgoing.isOpen, 'only an open link sends');
+    this.#outgoing.checkInvariants();
+    this.#incoming.checkInvariants();
+    for (const action of actions) checkAction(action, this.#store);
+  }
+
+  #sendHello(out: LinkAction<M>[]): void {
+    if (this.#state === 'paused') {
+      // The connection was being established when the link was paused.
+      out.push({ type: 'close', reason: 'paused' });
+      return;
+    }
+    assert(this.#peer === null, 'the previous connection ends before the next one begins');
+    this.#state = 'greeting';
+    const { self, name, sends, takes } = this.#options;
+    const { networkTtl } = this.#demand.options;
+    const hello = { type: 'hello', ...self, link: name, sends, takes, networkTtl } as const;
+    const formerClaims = this.#formerClaims;
+    out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
+  }
+
+  #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
+    if (this.#state === 'waiting' || this.#state === 'paused') return;
+    this.#lastError = { reason, atMs: nowMs };
+    // Remembers the remote broker's claims for the next hello. If the connection has ended before that broker's demand
+    // arrived, the claims from the connection before it stay.
+    const { host } = this.#options.filter;
+    if (this.#demand.findRoute(presenceIn(host), this.peer))
+      this.#formerClaims = this.#demand.claims.claimsOf(this.peer, host);
+    this.#demand.closeLink(this.name);
+    this.#outgoing.stop(refused);
+    this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);
+    this.#peer = null;
+    this.#state = 'waiting';
+    // Resets the delay only after a connection that lasted, so that an unstable link is not retried at once each time.
+    if (this.#downSinceMs === null && nowMs - this.#upSinceMs >= this.#options.reconnect.msMax) this.#reconnect.reset();
+    this.#downSinceMs ??= nowMs;
+    this.#retryMs = nowMs + this.#reconnect.nextDelayMs(rarely);
+  }
+
+  #fail(fault: LinkFault | null, nowMs: number, out: LinkAction<M>[]): void {
+    if (fault === null) return;
+    out.push({ type: 'close', reason: faultTexts[fault] });
+    this.#disconnect(faultTexts[fault], null, true, nowMs);
+  }
+
+  #tick(nowMs: number, out: LinkAction<M>[]): void {
+    if (this.#state === 'waiting' && this.#options.connects && nowMs >= this.#retryMs) {
+      this.#state = 'connecting';
+      out.push({ type: 'connect' });
+    }
+    if (this.#state !== 'open') {
+      this.#reroute(nowMs, out);
+      return;
+    }
+    this.#announceDemand(nowMs, out);
+    this.#incoming.pump(nowMs, out);
+    this.#outgoing.pump(out);
+    if (this.isSending && !this.lanes.isEmpty) this.#advanceLanes(nowMs);
+  }
+
+  #advanceLanes(nowMs: number): void {
+    const series = this.#store.bound();
+    if (series === null) return;
+    // Both counts can miss chosen messages, so the larger one applies. The reservations miss the bindings of an earlier
+    // connection, and `countBinding` misses those that the log has not accepted yet.
+    const last = series.last + Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
+    for (const lane of this.lanes.advance({ series, settled: series.settled, last }, nowMs)) {
+      if (lane.addressee === unaddressed) this.#resumed.push(lane.destination);
+      else this.#released.push(lane);
+    }
+  }
+
+  /**
+   * Once the link has been down for `rerouteAfterMs`, its bound topic messages take another route as well. Receivers
+   * detect duplicates by number, so no reply is needed.
+   */
+  #reroute(nowMs: number, out: LinkAction<M>[]): void {
+    const series = this.#store.bound();
+    if (this.#isRerouting || series === null || this.#downSinceMs === null) return;
+    if (nowMs < this.#downSinceMs + this.#options.rerouteAfterMs || !this.#store.canReroute()) return;
+    this.#isRerouting = true;
+    out.push({ type: 'propose', command: { type: 'reroute', series: series.id } });
+  }
+
+  /** Whether the remote broker uses this side's demand. */
+  get #announcesDemand(): boolean {
+    return this.#options.takes && this.#peer?.sends === true;
+  }
+
+  /** A bridge would mistake incomplete demand for all of the demand. */
+  get #mayAnnounce(): boolean {
+    return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.isBridge !== true);
+  }
+
+  get #hasPendingDemand(): boolean {
+    return this.#mayAnnounce && this.#demand.hasAnnouncement(this.name);
+  }
+
+  /** Announces this side's demand, and grants credit for it. */
+  #announceDemand(nowMs: number, out: LinkAction<M>[]): void {
+    if (!this.#announcesDemand) return;
+    if (this.#hasPendingDemand && nowMs >= this.#nextAnnouncementMs) this.#sendAnnouncement(nowMs, out);
+    this.#incoming.grantCredit(this.#store.receiverCapacities(!this.#hasGrantedAll), out);
+    this.#hasGrantedAll = true;
+  }
+
+  #sendAnnouncement(nowMs: number, out: LinkAction<M>[]): void {
+    const routesMax = this.#peer?.isBridge === true ? Infinity : this.#options.announcedRoutesMax;
+    const announcement = this.#demand.nextAnnouncement(this.name, routesMax);
+    this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
+    if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
+  }
+
+  #acceptHello(hello: LinkHello, nowMs: number, out: LinkAction<M>[]): void {
+    if (isHostedId(hello.broker)) return this.#fail('protocol', nowMs, out);
+    if (hello.broker === this.#options.self.broker) return this.#fail('same-id', nowMs, out);
+    if (this.#store.isTwin(hello)) return this.#fail('twin', nowMs, out);
+    this.#lastPeer = hello.broker;
+    if (hello.isTooOld === true) return this.#fail('too-old', nowMs, out);
+    this.#peer = hello;
+    this.#state = 'open';
+    this.#downSinceMs = null;
+    this.#upSinceMs = nowMs;
+    this.#hasGrantedAll = false;
+    this.#hasRemoteDemand = false;
+    this.#hasAllRemoteDemand = false;
+    this.#isRerouting = false;
+    this.#nextAnnouncementMs = nowMs;
+    if (hello.formerClaims !== undefined) this.#demand.claims.restoreClaims(hello.formerClaims);
+    this.#demand.openLink(this.name, hello.broker, this.#options.filter, this.#announcesDemand, hello);
+    this.#announceDemand(nowMs, out);
+    return undefined;
+  }
+
+  #receive(message: LinkMessage<M>, nowMs: number, out: LinkAction<M>[]): void {
+    if (message.type === 'hello') {
+      this.#acceptHello(message, nowMs, out);
+      return;
+    }
+    if (this.#peer === null) return this.#fail('protocol', nowMs, out);
+    const fault = checkIncarnation(this.#options.self, message, nowMs, out);
+    this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
+  }
+
+  #noteRefusals(refused: readonly RefusedNumber[], shared: readonly SharedRefusal[], nowMs: number): void {
+    const sharedByNumber = new Map<number, Lane[]>();
+    for (const { topics, numbers } of shared) {
+      const lane = { destination: joinComposite(topics), addressee: this.peer };
+      for (const number of numbers) sharedByNumber.set(number, [...(sharedByNumber.get(number) ?? []), lane]);
+    }
+    for (const { number, reason } of refused) {
+      const message = this.#store.bound()?.at(number);
+      if (reason === 'destination' && message !== undefined && number > this.#outgoing.takenUpTo)
+        this.lanes.noteRefusal(message.destination, addresseesOf(message), nowMs, sharedByNumber.get(number));
+    }
+  }
+
+  #handleMessage(
+    message: Exclude<LinkMessage<M>, LinkHello>,
+    peer: LinkHello,
+    nowMs: number,
+    out: LinkAction<M>[],
+  ): LinkFault | null {
+    switch (message.type) {
+      case 'demand':
+        if (!this.#store.hasMemoryFor(message.announcement)) return 'too-much-demand';
+        this.#demand.applyAnnouncement(this.name, message.announcement);
+        // The link starts to send as soon as the first part of the demand arrives. Transient messages are dropped until
+        // it starts, so it does not wait for the last part. Bound messages whose demand is not in that part return to
+        // their queues.
+        if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
+          this.#outgoing.start(this.#store.receiverOf(peer), out);
+        this.#hasRemoteDemand = true;
+        if (completesDemand(message.announcement)) this.#hasAllRemoteDemand = true;
+        return null;
+      case 'grant':
+        for (const [creditKey, limit] of message.limits) {
+          this.#outgoing.credit.grant(creditKey, limit);
+          this.#resumed.push(creditKey);
+        }
+        return null;
+      case 'closeCredit':
+        for (const creditKey of message.creditKeys) this.#outgoing.credit.close(creditKey);
+        return null;
+      case 'progress':
+        return this.#outgoing.handleSeriesProgress(message.progress, out);
+      case 'taken':
+        this.#noteRefusals(message.refused, message.shared ?? [], nowMs);
+        this.window.confirm(message.upTo, nowMs);
+        this.#outgoing.handleTaken(message.upTo, message.refused, out);
+        return null;
+      case 'ended':
+        return this.#outgoing.handleEnded(message.progress, out);
+      case 'begin':
+        this.#incoming.beginSeries(message.series, nowMs, out);
+        return null;
+      case 'end':
+        this.#incoming.endSeries(message.series, nowMs, out);
+        return null;
+      case 'pass':
+        this.#incoming.countReceived(message.creditKey);
+        out.push({ type: 'passOn', message: message.message });
+        return null;
+      // The caller handles both.
+      case 'locate':
+      case 'located':
+        return null;
+      case 'handOver':
+        return this.#incoming.receiveTransfer(message, peer, nowMs, out) ? null : 'protocol';
+    }
+  }
+}

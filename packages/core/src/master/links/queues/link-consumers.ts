@@ -1,0 +1,380 @@
+import { BoundedCache, hostOf } from '@lockstep/kernel';
+
+import type {
+  ChosenLinkCredit,
+  OfferedMessage,
+  QueueOnLink,
+  RemoteConsumer,
+  RemoteDemandSource,
+} from '../../../links/link-port.ts';
+import { noConsumerAttributes } from '../../../model/consumer-attributes.ts';
+import type { ConsumerAttributes } from '../../../model/consumer-attributes.ts';
+import type { Message } from '../../../model/effects.ts';
+import type { MessageFilter } from '../../../model/message-filter.ts';
+import { PrefetchWindow } from '../../../model/prefetch-window.ts';
+import { readOriginInQueue } from '../../../model/read-message.ts';
+import type { ConsumerKey } from '../../../protocol/messages.ts';
+import type { Queue } from '../../../state/queues/queue.ts';
+import type { Timers } from '../../../time/timers.ts';
+import type { ConsumerNode } from '../../dispatch/consumer.ts';
+import { linkSelectorPrefix } from '../../dispatch/dispatcher.ts';
+import type { Dispatcher } from '../../dispatch/dispatcher.ts';
+import type { DispatchConsumer } from '../../dispatch/queue-dispatch.ts';
+import { linkPatienceMs } from './awaited-links.ts';
+import type { RefusedMessages } from './refused-messages.ts';
+
+/** For demand at a distance. It is lower than every client's priority, so local consumers with capacity come first. */
+const lowestPriority = -1_000_000_000;
+/** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
+const exclusivePriority = Number.MAX_SAFE_INTEGER;
+/** Delay before messages that no link accepted are offered again, milliseconds. */
+const retryMs = 1000;
+/** Memory for a compiled selector, for each character of its text. */
+const filterBytesPerCharacter = 64;
+
+/** A queue message that was assigned to a link. */
+export interface ForwardedQueueMessage extends ChosenLinkCredit {
+  readonly consumer: DispatchConsumer;
+  readonly queue: string;
+  readonly position: number;
+}
+
+export interface LinkConsumersPorts {
+  readonly dispatcher: Dispatcher;
+  readonly queues: ReadonlyMap<string, Queue>;
+  /** The queue belongs to one connection of this broker: its messages stay on this broker. */
+  readonly isExclusive: (queue: string) => boolean;
+  readonly filterOf: (selector: string) => MessageFilter;
+  readonly refused: RefusedMessages;
+  readonly timers: Timers;
+}
+
+/** The prefetch window of a link's consumer. It counts nothing itself, and asks the link for its capacity. */
+class LinkPrefetchWindow extends PrefetchWindow {
+  readonly #hasLinkCapacity: () => boolean;
+
+  constructor(hasLinkCapacity: () => boolean) {
+    super(Infinity, Infinity);
+    this.#hasLinkCapacity = hasLinkCapacity;
+  }
+
+  override get hasCapacity(): boolean {
+    return this.#hasLinkCapacity();
+  }
+
+  override admits(): boolean {
+    return this.#hasLinkCapacity();
+  }
+}
+
+/** The consumer that stands for the demand for a queue behind a link. */
+interface LinkConsumer {
+  readonly consumer: DispatchConsumer;
+  remote: RemoteConsumer;
+  /** The credit for the message that the consumer's filter has just accepted. */
+  chosen: ChosenLinkCredit | null;
+  /**
+   * The time at which a broker behind the link became unreachable. Null: all these brokers are reachable. -Infinity:
+   * `linkPatienceMs` has passed since.
+   */
+  lostAtMs: number | null;
+  /** The link has declined a message, and a timer will soon offer all of the queue's messages to the link again. */
+  isRetrying: boolean;
+  /**
+   * The first message since the last retry that is wanted behind the link, but found no credit. That happens when the
+   * link has credit left only for demand with other selectors.
+   */
+  passedOver: OfferedMessage | null;
+}
+
+/**
+ * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. Messages for
+ * links are thereby chosen like those for any consumer: a link can own a group, or be the exclusive consumer.
+ *
+ * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If the
+ * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen.
+ * `MasterDispatchPort` then collects the messages (`takeForwarded`), and proposes to bind them.
+ *
+ * The dispatcher takes a selector's no as final, and does not offer that message again. A link's no can be temporary.
+ * Invariant: each temporary no sets a timer that has the message offered again (`#retryLater`, `examineAt`), and each
+ * change of the demand does the same at once (`#update`).
+ */
+export class LinkConsumers implements ConsumerNode {
+  /** Empty, because these consumers are not local clients. */
+  readonly node = '';
+  readonly isAttached = true;
+  readonly #remoteDemand: RemoteDemandSource;
+  readonly #ports: LinkConsumersPorts;
+  /** By queue, then link. */
+  readonly #byQueue = new Map<string, Map<string, LinkConsumer>>();
+  /** The same consumers, by `Consumer.key`. */
+  readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
+  #lastKey = 0;
+  /** The messages that `deliver` has given to links, until `takeForwarded` collects them. */
+  #assigned: ForwardedQueueMessage[] = [];
+  /** The compiled selectors of the consumers behind the links, by their text. */
+  readonly #filters = new BoundedCache<MessageFilter>();
+
+  constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
+    this.#remoteDemand = remoteDemand;
+    this.#ports = ports;
+  }
+
+  /** Updates the consumers of a queue after its demand changed or the queue was created. */
+  updateDemand(queue: string): void {
+    const wanted = this.#ports.queues.has(queue) ? this.#remoteDemand.consumersFor(queue) : [];
+    const added = new Map(wanted.map((remote) => [remote.link, remote]));
+    for (const [link, known] of this.#byQueue.get(queue) ?? []) {
+      const remote = added.get(link);
+      added.delete(link);
+      if (this.#waitsForBroker(known, remote)) continue;
+      if (remote === undefined) this.#remove(known);
+      else this.#update(known, remote);
+    }
+    for (const remote of added.values()) this.#add(queue, remote);
+  }
+
+  /**
+   * Gives the link back the groups that it had under the previous master, if the queue still has demand behind that
+   * link.
+   */
+  restoreGroups(queue: string, link: string, groups: readonly number[]): void {
+    this.updateDemand(queue);
+    const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
+    for (const group of groups) consumer?.dispatch.picker.restoreGroup(consumer, group);
+  }
+
+  /** Restarts the consumers whose links have capacity again. Returns whether any has messages to take. */
+  resume(resumed: readonly QueueOnLink[]): boolean {
+    let hasWork = false;
+    for (const [queue, link] of resumed) {
+      const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
+      consumer?.dispatch.line.start(consumer);
+      hasWork ||= consumer?.dispatch.isAwake === true;
+    }
+    return hasWork;
+  }
+
+  /** Returns the messages assigned to links since the last call, in order. */
+  takeForwarded(): readonly ForwardedQueueMessage[] {
+    const assigned = this.#assigned;
+    if (assigned.length > 0) this.#assigned = [];
+    return assigned;
+  }
+
+  /** Restores messages that the log did not accept: the next `takeForwarded` returns them again. */
+  restoreForwarded(assigned: readonly ForwardedQueueMessage[]): void {
+    this.#assigned = [...assigned, ...this.#assigned];
+  }
+
+  close(): void {
+    for (const known of this.#byKey.values()) this.#remove(known);
+  }
+
+  /** Returns the filter for the consumers of a link. */
+  filterOf(link: string): MessageFilter {
+    return {
+      matches: (message, redelivered, deliveryCount) => {
+        const selects = (text: string): boolean => this.#localFilter(text).matches(message, redelivered, deliveryCount);
+        return this.#takes(this.#byQueue.get(message.destination)!.get(link)!, message, selects);
+      },
+    };
+  }
+
+  /**
+   * Called by the dispatcher directly after `#takes` has accepted the message, so `chosen` is that message's credit.
+   */
+  deliver(key: ConsumerKey, position: number, size: number): void {
+    const { consumer, chosen } = this.#byKey.get(key)!;
+    const queue = consumer.dispatch.queue.name;
+    this.#remoteDemand.reserve(chosen!, queue, size);
+    const { link, creditKey } = chosen!;
+    this.#assigned.push({ consumer, queue, position, link, creditKey });
+  }
+
+  #localFilter(selector: string): MessageFilter {
+    let filter = this.#filters.get(selector);
+    if (filter === undefined) {
+      filter = this.#ports.filterOf(selector);
+      this.#filters.set(selector, filter, selector.length * filterBytesPerCharacter);
+    }
+    return filter;
+  }
+
+  #add(queue: string, remote: RemoteConsumer): void {
+    const key = ++this.#lastKey;
+    const window = new LinkPrefetchWindow(() => this.#remoteDemand.hasCapacity(queue, remote.link));
+    // The prefetch values are placeholders, because `window` replaces the window that they would describe.
+    const request = {
+      consumer: key,
+      destination: queue,
+      prefetchMessages: 1,
+      prefetchBytes: 1,
+      window: 0,
+      binding: null,
+    };
+    const consumer = this.#ports.dispatcher.subscribeLink(
+      this,
+      { ...request, attributes: attributesOf(remote) },
+      window,
+    );
+    const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false, passedOver: null };
+    this.#byKey.set(key, known);
+    this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
+    consumer.dispatch.line.start(consumer);
+  }
+
+  /**
+   * Any change of the demand has all messages offered to the link again, because it may now take some that it has
+   * declined.
+   */
+  #update(known: LinkConsumer, remote: RemoteConsumer): void {
+    const { consumer } = known;
+    const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
+    // Other consumers have left the messages of the link's groups to it, because its old selectors matched them. They
+    // must ask again. This call only marks those messages, and the search that uses the new selectors runs later.
+    if (String(remote.selectors) !== String(known.remote.selectors))
+      consumer.dispatch.picker.offerGroupsAgain(consumer);
+    known.remote = remote;
+    known.lostAtMs = null;
+    if (isSame) consumer.dispatch.line.start(consumer);
+    else consumer.dispatch.line.update(consumer, attributesOf(remote));
+  }
+
+  #remove({ consumer, remote }: LinkConsumer): void {
+    const { name } = consumer.dispatch.queue;
+    const consumers = this.#byQueue.get(name)!;
+    consumers.delete(remote.link);
+    if (consumers.size === 0) this.#byQueue.delete(name);
+    this.#byKey.delete(consumer.key);
+    this.#ports.dispatcher.unsubscribe(consumer);
+  }
+
+  /**
+   * True while the link's consumer must stay although its demand is gone, for `linkPatienceMs` at most. The demand has
+   * vanished because a broker became unreachable, so the clients there may still hold messages of the consumer's
+   * groups, or messages that they have got as the queue's exclusive consumer.
+   */
+  #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
+    const { consumer, remote } = known;
+    const losesOwnership = remote.exclusive
+      ? next?.exclusive !== true
+      : next === undefined && consumer.dispatch.picker.hasGroups;
+    const host = hostOf(consumer.dispatch.queue.name);
+    if (!losesOwnership || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
+    if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
+    const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
+    this.#ports.timers.after(linkPatienceMs, () => {
+      if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
+      known.lostAtMs = -Infinity;
+      this.updateDemand(consumer.dispatch.queue.name);
+    });
+    return true;
+  }
+
+  /**
+   * The link's filter, for the message at which the queue's list stands. The dispatcher calls it in two situations:
+   *
+   * - It searches a message for this link. True means "the link takes it now", and sets `chosen` for `deliver`.
+   * - It searches for another consumer, and has met a message of a group that this link owns. True means "the message
+   *   must wait for the link". False makes the link lose the group, as soon as none of its messages is in flight.
+   *
+   * The checks up to `choice` are the same for both.
+   */
+  #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
+    const { consumer, remote } = known;
+    const { name, list } = consumer.dispatch.queue;
+    // These two refusals hold until the demand changes, so they need no timer.
+    if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
+    const { path, arrivedMs } = readOriginInQueue(message);
+    // The queue behind the link collects the same topics, so it has its own copy of a message that began here. `path`
+    // lists the brokers that the message has passed.
+    if (remote.hasOwnCopies && path.length === 0) return false;
+    // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
+    // the peer, while a consumer here or further on takes the others, two consumers would share the group.
+    const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
+    // The other consumer may leave, and the queue may stop being exclusive. Neither changes the link's demand, so only
+    // a timer can have the message offered again.
+    if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
+    const offered = { destination: name, path, arrivedMs, bytes: list.size, selects };
+    // If the peer has lately refused this message for its size, this is the end of the message's pause; otherwise null.
+    const pausedUntilMs = this.#ports.refused.findRetryMs(name, list.position, remote.peer);
+    // One of three: the credit that the message would use, the time at which to ask again, or null if the link does not
+    // take the message now.
+    const choice = pausedUntilMs ?? this.#remoteDemand.choose(offered, remote.link);
+    if (typeof choice === 'number') {
+      this.#ports.dispatcher.examineAt(name, list.position, choice);
+      return false;
+    }
+    // A consumer behind the link selects the message, so only the credit is missing.
+    const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
+    const isAskedAsGroupOwner = !consumer.dispatch.picker.isSearchingFor(consumer);
+    if (isAskedAsGroupOwner) {
+      // A link that is only out of credit, or cannot send at all now, keeps its group like a client with a full window.
+      const keepsGroup = choice !== null || lacksCredit || !consumer.window.hasCapacity;
+      return keepsGroup || this.#retryLater(known);
+    }
+    if (lacksCredit) known.passedOver ??= offered;
+    if (choice === null || this.#wouldOvertake(known, choice)) return this.#retryLater(known);
+    known.chosen = choice;
+    return true;
+  }
+
+  /**
+   * Whether the chosen message would overtake `passedOver`, which can use the same credit by now. The link then
+   * declines the chosen message, and the retry begins with the older one.
+   */
+  #wouldOvertake({ passedOver, remote }: LinkConsumer, { creditKey }: ChosenLinkCredit): boolean {
+    if (passedOver === null) return false;
+    const choice = this.#remoteDemand.choose(passedOver, remote.link);
+    return typeof choice === 'object' && choice?.creditKey === creditKey;
+  }
+
+  /**
+   * True if the message is selected by a client here, or by the demand behind a link whose peer the message has not
+   * passed yet.
+   */
+  #isWantedAhead(
+    { dispatch }: DispatchConsumer,
+    path: readonly string[],
+    selects: (selector: string) => boolean,
+  ): boolean {
+    for (const other of dispatch.consumers) {
+      if (dispatch.exclusive.isStandby(other)) continue;
+      const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
+      const { selector } = other.attributes;
+      if (
+        remote === null
+          ? selector === '' || selects(selector)
+          : !path.includes(remote.peer) && (remote.selectors?.some(selects) ?? true)
+      )
+        return true;
+    }
+    return false;
+  }
+
+  /**
+   * Declines a message for a reason that may be temporary. The result is always false, and a timer has all messages of
+   * the queue offered to the link again. `line.update` with unchanged attributes does that.
+   */
+  #retryLater(known: LinkConsumer): false {
+    if (known.isRetrying) return false;
+    known.isRetrying = true;
+    this.#ports.timers.after(retryMs, () => {
+      const { consumer } = known;
+      known.isRetrying = false;
+      known.passedOver = null;
+      if (!consumer.isGone) consumer.dispatch.line.update(consumer, consumer.attributes);
+    });
+    return false;
+  }
+}
+
+/**
+ * A link with the `distance` 0 competes with the local consumers as an equal. The selector is only a name, by which the
+ * dispatcher finds `filterOf` for this link.
+ */
+function attributesOf({ link, distance, exclusive }: RemoteConsumer): ConsumerAttributes {
+  const priority = exclusive ? exclusivePriority : distance === 0 ? 0 : lowestPriority - distance;
+  return { ...noConsumerAttributes, priority, exclusive, selector: linkSelectorPrefix + link };
+}

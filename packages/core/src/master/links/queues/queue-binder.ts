@@ -1,0 +1,230 @@
+import { isNamedQueue } from '@lockstep/kernel';
+
+import type { DispatchPort, OversizedMessages, QueueOnLink, RemoteDemandSource } from '../../../links/link-port.ts';
+import { joinDeadLetterReason } from '../../../model/dead-letter-reason.ts';
+import { DestinationPattern, hasWildcard } from '../../../model/destinations/destination-pattern.ts';
+import type { LinkChanges } from '../../../state/links/replicated-link-state.ts';
+import { dropsNonPersistent } from '../../../state/queues/last-delivery.ts';
+import type { MasterContext } from '../../master-context.ts';
+import type { PatternDemand } from '../demand/pattern-demand.ts';
+import type { LinkProposer } from '../link-proposer.ts';
+import { LinkConsumers } from './link-consumers.ts';
+import type { ForwardedQueueMessage } from './link-consumers.ts';
+import { RefusedMessages } from './refused-messages.ts';
+
+/** Queues whose remote demand is looked up in one turn. */
+const demandUpdatesPerTurn = 500;
+/**
+ * A message that a neighbour refuses for its size is sent again at once, until its deliveries and refused transfers add
+ * up to this number. From then on, it pauses before each transfer (`RefusedMessages`).
+ */
+const quickTransfersMax = 10;
+
+type BindType = 'bind' | 'bindExclusive';
+
+/**
+ * Moves the messages of queues to links. The dispatcher sees the demand behind a link as one more consumer of the queue
+ * (`LinkConsumers`). A turn of the master has three steps:
+ *
+ * 1. `applyChanges` adds and removes such consumers.
+ * 2. The dispatcher gives them messages, each of which uses credit of the link.
+ * 3. `bindDispatched` proposes to bind these messages to their links. They leave their queues when that is committed.
+ */
+export class MasterDispatchPort implements DispatchPort {
+  readonly #context: MasterContext;
+  readonly #proposer: LinkProposer;
+  /**
+   * What the applied log reports about links. `applyChanges` empties its lists of failed bindings and of refused
+   * messages.
+   */
+  readonly #changes: LinkChanges;
+  readonly #localPatterns: PatternDemand;
+  readonly #refused: RefusedMessages;
+  /** Both are null before `connect` and after `close`. */
+  #remoteDemand: RemoteDemandSource | null = null;
+  #linkConsumers: LinkConsumers | null = null;
+  /** Queues whose remote demand may have changed. */
+  readonly #toUpdate = new Set<string>();
+  /**
+   * The running searches through all queues, which add to `#toUpdate`. Each step looks at one queue, so a search can
+   * span turns.
+   */
+  readonly #searches: Iterator<void>[] = [];
+
+  constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges, localPatterns: PatternDemand) {
+    this.#context = context;
+    this.#proposer = proposer;
+    this.#changes = changes;
+    this.#localPatterns = localPatterns;
+    this.#refused = new RefusedMessages(context.now);
+  }
+
+  /**
+   * Begins to offer messages to the links. Every queue that exists is checked for remote demand, and so is each new
+   * one.
+   */
+  connect(remoteDemand: RemoteDemandSource): void {
+    const { dispatcher, options, state, limits } = this.#context;
+    const { queues, declarations } = state;
+    this.#remoteDemand = remoteDemand;
+    limits.forwards.links = remoteDemand;
+    this.#linkConsumers = new LinkConsumers(remoteDemand, {
+      dispatcher,
+      queues,
+      refused: this.#refused,
+      filterOf: options.filterOf,
+      timers: dispatcher.timers,
+      // No connection has the empty name, so this asks whether any connection owns the queue.
+      isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
+    });
+    dispatcher.changedQueues = this.#toUpdate;
+    this.#searches.push(this.#search(() => true));
+  }
+
+  close(): void {
+    this.#context.dispatcher.changedQueues = null;
+    this.#context.limits.forwards.links = null;
+    this.#linkConsumers?.close();
+    this.#linkConsumers = null;
+    this.#remoteDemand = null;
+  }
+
+  /** Whether a link would take messages of the queue. */
+  isWanted(queue: string): boolean {
+    return this.#remoteDemand !== null && this.#remoteDemand.consumersFor(queue).length > 0;
+  }
+
+  /**
+   * The demand behind the links has changed for these queues or patterns. A pattern starts a search through all queues.
+   */
+  handleDemandChange(destinations: Iterable<string>): void {
+    for (const destination of destinations) {
+      const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
+      if (pattern === undefined) this.#toUpdate.add(destination);
+      else this.#searches.push(this.#search((queue) => pattern.covers(queue)));
+    }
+  }
+
+  /** Lets the queues deliver that have waited for this link since the change of master. */
+  handleLinkUp(link: string): void {
+    this.#context.dispatcher.awaitedLinks.release(link, (queue, groups) =>
+      this.#linkConsumers?.restoreGroups(queue, link, groups),
+    );
+  }
+
+  /** `resumed`: the queues whose links have credit again. True: there is more work, so another turn must follow. */
+  handleNewCapacity(resumed: readonly QueueOnLink[]): boolean {
+    // `applyChanges` runs only before a dispatch, and a master that has no answer from a majority does not dispatch. So
+    // the consumers are updated here too.
+    const hasUpdates = this.#toUpdate.size > 0 || this.#searches.length > 0;
+    if (hasUpdates) this.#updateConsumers();
+    const hasResumed = this.#linkConsumers?.resume(resumed) === true;
+    return hasResumed || hasUpdates || this.#localPatterns.isSearching;
+  }
+
+  /** Lists the messages that stay in their queues because a neighbour refuses their size. */
+  listOversized(): readonly OversizedMessages[] {
+    return this.#refused.list();
+  }
+
+  /** Applies the changes since the last dispatch to the links' consumers. */
+  applyChanges(): void {
+    if (this.#remoteDemand === null) return;
+    this.#updateConsumers();
+    // These messages were to be bound to a link, but the message or the link's series was gone when the entry was
+    // applied. Their credit is free again.
+    for (const credit of this.#changes.missed.splice(0)) this.#remoteDemand.returnCredit(credit);
+    for (const { queue, position, broker } of this.#changes.refused.splice(0))
+      this.#handleRefused(queue, position, broker);
+  }
+
+  /** Binds the messages that were dispatched to links, with one command for each link and type. */
+  bindDispatched(): void {
+    const dispatched = this.#linkConsumers?.takeForwarded() ?? [];
+    if (dispatched.length === 0) return;
+    // `bindExclusive` lets the next master know that the link had the queue's exclusive place, and wait for it.
+    const byLink = new Map<string, Record<BindType, ForwardedQueueMessage[]>>();
+    for (const message of dispatched) {
+      if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
+      const type = message.consumer.attributes.exclusive ? 'bindExclusive' : 'bind';
+      byLink.get(message.link)![type].push(message);
+    }
+    for (const [link, { bind, bindExclusive }] of byLink) {
+      this.#bind('bind', link, bind);
+      this.#bind('bindExclusive', link, bindExclusive);
+    }
+  }
+
+  /**
+   * Proposes one binding. For the dispatcher, that is the link's settlement of the messages, like a client's ACK. A
+   * message that cannot be bound gives its credit back.
+   */
+  #bind(type: BindType, link: string, messages: readonly ForwardedQueueMessage[]): void {
+    const { dispatcher } = this.#context;
+    const settling: ForwardedQueueMessage[] = [];
+    for (const message of messages) {
+      const { consumer, queue, position } = message;
+      // If the link's consumer is gone by now, another consumer may hold the message.
+      const isSettling = !consumer.isGone && dispatcher.startSettlement(consumer, queue, position);
+      if (isSettling) settling.push(message);
+      else this.#remoteDemand?.returnCredit(message);
+    }
+    if (settling.length === 0) return;
+    const isProposed = this.#proposer.propose({ type, link, messages: settling });
+    if (isProposed) return;
+
+    // The log accepts nothing now. The link's consumers keep the messages, and a later turn tries again.
+    for (const { queue, position } of settling) dispatcher.cancelSettlement(queue, position);
+    this.#linkConsumers?.restoreForwarded(settling);
+  }
+
+  /** Advances the searches, and updates the links' consumers for some of the queues that need it. */
+  #updateConsumers(): void {
+    for (let steps = 0; steps < demandUpdatesPerTurn && this.#searches.length > 0; steps++) {
+      const { done } = this.#searches[0]!.next();
+      if (done === true) this.#searches.shift();
+    }
+    let updated = 0;
+    for (const queue of this.#toUpdate) {
+      if (updated === demandUpdatesPerTurn) break;
+      updated++;
+      this.#toUpdate.delete(queue);
+      if (isNamedQueue(queue)) this.#linkConsumers?.updateDemand(queue);
+    }
+  }
+
+  *#search(needsUpdate: (queue: string) => boolean): Iterator<void> {
+    for (const queue of this.#context.state.queues.keys()) {
+      if (needsUpdate(queue)) this.#toUpdate.add(queue);
+      yield;
+    }
+  }
+
+  /**
+   * Handles a message that a neighbour has refused for its size. Each refusal counts as a delivery, so the message
+   * becomes a dead letter after `maxDeliveries`, or is dropped if it is not persistent. A persistent message that can't
+   * become a dead letter stays in its queue, because no consumer has had it.
+   */
+  #handleRefused(queue: string, position: number, broker: string): void {
+    const { options, state, settlements } = this.#context;
+    const policy = options.policyOf(queue);
+    const { maxDeliveries, deadLetterQueue } = policy;
+    const list = state.queues.get(queue)?.list;
+    if (list?.find(position) !== true) return;
+
+    const { count, size, deadLetter } = list;
+    const isDropped = dropsNonPersistent(list, policy);
+    // Deliveries that ended with a lost connection are not a reason to destroy a message.
+    const isExhausted = count - (isDropped ? list.found.lostConnections : 0) >= maxDeliveries;
+    let settled: number | null = null;
+    if (isExhausted && isDropped) settled = settlements.propose(queue, [position], 'dropped');
+    else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {
+      const error = `broker ${broker} has refused it, probably for its size`;
+      const reason = joinDeadLetterReason('max-deliveries', error);
+      settled = settlements.propose(queue, [position], { to: deadLetterQueue, reason });
+    }
+    // `settled` null: no removal was proposed, so the message stays, and would otherwise be sent again at once.
+    if (settled === null && (isExhausted || count >= quickTransfersMax))
+      this.#refused.add({ queue, position, broker, size });
+  }
+}

@@ -1,0 +1,59 @@
+import { hostOf } from '@lockstep/kernel';
+
+import { passAll } from '../../../links/link-filter.ts';
+import type { LinkFilter } from '../../../links/link-filter.ts';
+import type { ForwardPort } from '../../../links/link-port.ts';
+import type { RemoteInterest } from '../../../links/remote-interests.ts';
+import { presenceIn } from '../demand/demand-route.ts';
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+
+/**
+ * Updates `NetworkLinks` from an announcement that has arrived over a link. It notes that link, and the links of each
+ * broker whose general route is in the announcement. False: the announcement has no general route, and nothing was
+ * noted.
+ */
+export function noteAnnouncedLinks(
+  forwards: ForwardPort,
+  demand: NetworkDemand,
+  { name: link, peer, filter }: { readonly name: string; readonly peer: string; readonly filter: LinkFilter },
+  { brokers }: DemandAnnouncement,
+): boolean {
+  const { host } = filter;
+  const { broker: self, networkTtl: ttl } = demand.options;
+  const presence = presenceIn(host);
+  const infer = (name: string, ...more: readonly string[]): void => {
+    const peers = new Set([...(forwards.routes.ofBroker(name, host)?.exits.map((one) => one.peer) ?? []), ...more]);
+    const exits = [...peers].map((one) => ({ peer: one, filter: passAll.options, ttl }));
+    forwards.noteLinkList({ kind: 'inferred', name, host, exits });
+  };
+  const paths = brokers.flatMap(({ broker, set }) => {
+    const general = set.find(({ destination }) => destination === presence);
+    return general && demand.leadsTo(link, broker, presence) ? [[...general.path.slice(0, -1), broker]] : [];
+  });
+  for (const name of paths.map((path) => path.at(-1)!)) {
+    // The list comes from the best route, and not from this announcement: a longer route may bring an outdated list
+    // later.
+    const exits = demand.findRoute(presence, name)?.route.want?.links?.filter((one) => one.peer !== self);
+    if (exits === undefined) infer(name);
+    else forwards.noteLinkList({ kind: 'announced', name, host, exits });
+  }
+  for (const path of paths)
+    for (const [i, name] of path.slice(0, -1).entries())
+      if (forwards.routes.ofBroker(name, host)?.kind !== 'announced') infer(name, path[i + 1]!);
+  if (paths.length > 0)
+    forwards.noteLinkList({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
+  return paths.length > 0;
+}
+
+/** Whether the interest's broker is reached, but no way to it admits the interest, not even one that is down. */
+export function isCutOff(forwards: ForwardPort, demand: NetworkDemand, interest: RemoteInterest): boolean {
+  const { destination, broker, via = [] } = interest;
+  const host = hostOf(destination);
+  const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;
+  // Suppose that Nice has passed Lyon's interest on to this broker, and has gone away before announcing its link to
+  // Lyon. That way to Lyon exists, but is unknown here. So an absent broker on the interest's path may lead anywhere.
+  return (
+    !isAway(broker) && forwards.routes.stops(destination, broker, via.filter(isAway)) && forwards.exitsIn(host) !== null
+  );
+}

@@ -1,0 +1,197 @@
+import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
+
+import type { LinkFilter } from '../../../links/link-filter.ts';
+import type { ChosenLinkCredit, OfferedMessage } from '../../../links/link-port.ts';
+import type { NetworkLinks } from '../../../links/network-links.ts';
+import type { LinkDropCause } from '../../../model/topic-drops.ts';
+import { isPresence, isTaking } from '../demand/demand-route.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+
+/**
+ * The state of a link that routing depends on. A link's *capacity* for a destination is the number of messages that it
+ * can take now, like that of a consumer. It is the smaller of its credit (`LinkCredit`) and its free window
+ * (`SendWindow`).
+ */
+export interface LinkCapacity {
+  readonly name: string;
+  /** The broker at the remote end. */
+  readonly peer: string;
+  /** Whether the link is up, and its series is open. */
+  readonly isSending: boolean;
+  readonly filter: LinkFilter;
+  /** Messages of that destination or pattern that the link can take now: its credit, as far as the window is free. */
+  capacityFor(destination: string, nowMs: number): number;
+  /**
+   * Messages of that destination or pattern that this broker may accept in order to pass them on over the link.
+   * `backlog`: messages that wait here because the line is busy; null: none do.
+   */
+  forwardableFor(destination: string, backlog: number | null): number;
+  /** Messages that the link can take now, regardless of the credit for their destinations. */
+  freeWindow(nowMs: number): number;
+  /** Whether the link takes messages of that queue without demand. */
+  isStatic(queue: string): boolean;
+  /** Whether the remote broker has refused a message of that queue within the last minute. */
+  hasRefusedLately(queue: string): boolean;
+  /** Whether a message may use the link at all, even for a pattern. A queue's message may not while its lane is held. */
+  passes(destination: string, bytes: number): boolean;
+}
+
+type RoutedMessage = Omit<OfferedMessage, 'selects'>;
+
+export interface ReplayDelay {
+  /**
+   * How long a message waits here before it returns to a broker that it has passed. The time doubles with each visit.
+   */
+  readonly ms: number;
+  readonly msMax: number;
+}
+
+/**
+ * Chooses the link for a message. Local consumers are the dispatcher's concern: it asks here only when the message may
+ * leave this broker.
+ */
+export class MessageRouter {
+  readonly #demand: NetworkDemand;
+  readonly #links: ReadonlyMap<string, LinkCapacity>;
+  readonly #replayDelay: ReplayDelay;
+  readonly #routes: NetworkLinks;
+
+  /** `links`: the links that can take messages; the map may change at any time. */
+  constructor(
+    demand: NetworkDemand,
+    links: ReadonlyMap<string, LinkCapacity>,
+    replayDelay: ReplayDelay,
+    routes: NetworkLinks,
+  ) {
+    this.#routes = routes;
+    this.#demand = demand;
+    this.#links = links;
+    this.#replayDelay = replayDelay;
+  }
+
+  /**
+   * Decides whether the link takes a queue's message, and returns the credit that the message uses. That is the credit
+   * of the nearest demand behind the link; among equally near demands, the largest credit.
+   *
+   * The result is a number if the message has already passed the link's peer, and may return there only at that time.
+   * It is null if the link does not take the message.
+   */
+  routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): ChosenLinkCredit | number | null {
+    const { destination, bytes, path, selects } = message;
+    if (!link.passes(destination, bytes)) return null;
+    let best: { readonly creditKey: string; readonly hops: number; readonly capacity: number } | null = null;
+    for (const { link: name, route } of this.#demand.routesFor(destination)) {
+      if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
+      const [hops, capacity] = [route.path.length, link.capacityFor(route.destination, nowMs)];
+      if (capacity > 0 && (best === null || hops < best.hops || (hops === best.hops && capacity > best.capacity)))
+        best = { creditKey: route.destination, hops, capacity };
+    }
+    if (best !== null) {
+      const allowedMs = this.earliestReturnMs(message, link.peer);
+      return allowedMs > nowMs ? allowedMs : { link: link.name, creditKey: best.creditKey };
+    }
+    // With static links in both directions, a message that could return would move back and forth forever.
+    const isTaken = !path.includes(link.peer) && this.#takesStatic(link, destination, bytes, nowMs);
+    return isTaken ? { link: link.name, creditKey: null } : null;
+  }
+
+  /**
+   * Whether messages of that queue that are bound to the link are still wanted there. If not, the link takes them back
+   * when it reconnects.
+   */
+  isWanted(queue: string, link: string): boolean {
+    if (this.#links.get(link)?.isStatic(queue) === true) return true;
+    return this.#hasDemand(queue, link);
+  }
+
+  #hasDemand(queue: string, link: string): boolean {
+    return this.#demand.routesFor(queue).some((found) => found.link === link);
+  }
+
+  /** Whether the link takes a message of that queue now, with credit or as a static link. */
+  hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
+    for (const { link: name, route } of this.#demand.routesFor(queue))
+      if (name === link.name && isTaking(route) && link.capacityFor(route.destination, nowMs) > 0)
+        return link.passes(queue, 0);
+    return this.#takesStatic(link, queue, 0, nowMs);
+  }
+
+  /** Why a topic message that cannot wait does not reach that broker. */
+  findDropCause(message: RoutedMessage, broker: string): LinkDropCause {
+    if (this.#demand.findAnyRoute(hostOf(message.destination), broker) === undefined) return 'link-down';
+    const link = this.linkTo(message, broker);
+    if (link === undefined) return 'link-refused';
+    // If the route leads back to a broker that the message has passed, a link further on has failed.
+    return link.isSending && !message.path.includes(link.peer) ? 'link-full' : 'link-down';
+  }
+
+  /**
+   * How many messages that arrive from `from`, the remote broker of a link, could continue over other links because of
+   * demand for `destination`. Together with the capacity of local consumers, this is the credit for that broker.
+   * `backlogAt`: see `LinkCapacity.forwardableFor`.
+   */
+  forwardableFor(destination: string, from: string, backlogAt: (link: string) => number | null = () => null): number {
+    let forwardable = 0;
+    const counted = new Set<string>();
+    for (const { link: name, route } of this.#demand.routesNamed(destination)) {
+      const link = this.#links.get(name);
+      if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
+      if (!isTaking(route) || !link.passes(destination, 0)) continue;
+      counted.add(name);
+      forwardable += link.forwardableFor(route.destination, backlogAt(name));
+    }
+    return forwardable;
+  }
+
+  /**
+   * When a message may go to that broker, even if it has been there. The time is always finite: a message that could
+   * never return would be stuck.
+   */
+  earliestReturnMs({ path, arrivedMs }: RoutedMessage, peer: string): number {
+    const visits = path.filter((broker) => broker === peer).length;
+    if (visits === 0) return arrivedMs;
+    return arrivedMs + Math.min(this.#replayDelay.ms * 2 ** (visits - 1), this.#replayDelay.msMax);
+  }
+
+  #takesStatic(link: LinkCapacity, queue: string, bytes: number, nowMs: number): boolean {
+    if (!link.isStatic(queue) || link.freeWindow(nowMs) <= 0 || !link.passes(queue, bytes)) return false;
+    // After a refusal, the remote queue was full. If it has consumers, the link sends only for their credit, which
+    // tells when the queue has room again.
+    return !link.hasRefusedLately(queue) || !this.#hasDemand(queue, link.name);
+  }
+
+  /**
+   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the route
+   * of the topic's demand over the general route to the broker.
+   */
+  linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
+    const host = hostOf(destination);
+    const general = this.#demand.findAnyRoute(host, broker);
+    // While a broker's announcement is still arriving, only some of its routes are known. The link waits for `general`,
+    // because the topics of those routes would otherwise overtake the other topics.
+    if (general === undefined) return undefined;
+    const routes = this.#demand.routesFor(destination);
+    const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+    const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
+    if (direct !== undefined) {
+      // The broker is a neighbour. It announces its own routes last, so its demand for a topic may first arrive over a
+      // detour. The direct link is used all the same, because messages that took the detour meanwhile would lose their
+      // order.
+      const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
+      const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
+      if (isPreferred && direct.passes(destination, bytes)) return direct;
+    }
+    const wanted = routes.find((found) => found.broker === broker);
+    const { link: name, route } = wanted ?? general;
+    const link = this.#links.get(name);
+    if (link === undefined) return undefined;
+    const takes = (other?: LinkCapacity): boolean => other?.isSending === true && other.passes(destination, bytes);
+    // General routes and those of patterns can pass a filter that stops this topic.
+    if (!link.filter.passes(destination) || !this.#routes.admits(destination, route.path)) {
+      const detours = this.#routes.linksTo(destination, broker, path);
+      return detours.map((one) => this.#links.get(one)).find(takes);
+    }
+    if (link.passes(destination, bytes)) return link;
+    return wanted ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
+  }
+}

@@ -1,0 +1,384 @@
+import { assert, bareName, hostOf, isNamedTopic } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import type { TopicBinding } from '../../../links/link-command.ts';
+import type { ForwardPort, ForwardQueue, WaitingForward } from '../../../links/link-port.ts';
+import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
+import { isPresence } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { DemandChange } from '../demand/network-demand.ts';
+import type { LinkContext } from '../link-context.ts';
+import type { Link } from '../protocol/link.ts';
+import { forwardQueueIn } from '../routing/replaced-brokers.ts';
+import { ForwardCursor } from './forward-cursor.ts';
+import type { SkippedForward } from './forward-cursor.ts';
+import { OriginTurns } from './origin-turns.ts';
+import { OversizedForwards } from './oversized-forwards.ts';
+
+/** Messages that one link examines in a turn. */
+const examinedPerTurnMax = 2500;
+/** While a broker catches up with a backlog, one of this many steps is for the other brokers behind its link. */
+const stepsPerCurrent = 4;
+/**
+ * A queue has a backlog when its link has not reached its end for this long. The brokers at which its messages were
+ * published, their *origins*, then take turns.
+ */
+const backlogAfterMs = 1000;
+/** Topics that `OriginTurns` may remember beyond twice the queue's messages. */
+const staleTopicsMax = 1000;
+/** Interval in milliseconds between attempts while the log accepts no proposals. */
+export const retryMs = 100;
+
+type AnyLink = Link<ForwardedMessage>;
+
+/** How one link shares its window among the forward queues, and between them and the ordinary queues. */
+interface Turns {
+  /** The link has come this far in the log. A queue whose next message is older has a backlog. */
+  frontier: number;
+  steps: number;
+  /** The link's window has last gone to forward queues, so the ordinary queues come next. */
+  hasServedTopics: boolean;
+}
+
+/** A queue that a link reads in this turn, and the message at its cursor; null: there is none. */
+interface Source {
+  readonly queue: ForwardQueue;
+  readonly cursor: ForwardCursor;
+  message: WaitingForward | null;
+  readonly excluded: number[];
+}
+
+/** A message, and the sources that share one copy of it. */
+interface Copy {
+  readonly message: WaitingForward;
+  readonly sources: readonly Source[];
+}
+
+/**
+ * What a link does with a message of a forward queue:
+ *
+ * - `send`: it binds the message.
+ * - `skip`: the message takes another link, its lane is held, or it is kept for a former cluster. An event tells the
+ *   link when that ends.
+ * - `wait`: no link takes the message at present, and each turn asks again.
+ * - `oversized`: only its size keeps the message from a link.
+ * - `excluded`: filters stop the message on every way, so it is dropped.
+ */
+type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
+
+/** Lets each link read the forward queues of the brokers behind it, as far as its window is free. */
+export class ForwardReader {
+  readonly oversized: OversizedForwards;
+  readonly #context: LinkContext;
+  readonly #port: ForwardPort;
+  /** By the name of a queue with messages, then by link. */
+  #cursors = new Map<string, Map<AnyLink, ForwardCursor>>();
+  readonly #turns = new WeakMap<AnyLink, Turns>();
+  /**
+   * The sending links and the version of `NetworkLinks`, as of the last turn in which a queue had messages. If either
+   * changes, every topic may take another route.
+   */
+  #network = { sending: [] as readonly AnyLink[], networkLinksVersion: 0 };
+  #queues: readonly ForwardQueue[] = [];
+  /** The queues that each link may read in this turn, by the link's name. */
+  readonly #queuesByLink = new Map<string, ForwardQueue[]>();
+  #nowMs = 0;
+  #dueMs = Infinity;
+
+  constructor(context: LinkContext) {
+    this.#context = context;
+    this.#port = context.port.forwards;
+    this.oversized = new OversizedForwards(this.#port);
+  }
+
+  /** When a turn is due even if nothing happens; Infinity: never. */
+  get nextMs(): number {
+    return Math.min(this.#dueMs, this.oversized.dueMs);
+  }
+
+  /** Routes have changed, so topic messages that a link has passed over may take that link now. */
+  handleDemandChanges(changes: readonly DemandChange[]): void {
+    if (this.#cursors.size === 0) return;
+    for (const { broker, destination } of changes) {
+      if (!isTopicDemand(destination) && !isPresence(destination)) continue;
+      const topic = isNamedTopic(destination) && !hasWildcard(destination) ? destination : null;
+      this.reconsider(forwardQueueIn(hostOf(destination), broker), topic);
+    }
+  }
+
+  /** Makes the links return to the messages of that topic that they have passed over; null: of all topics. */
+  reconsider(queue: string, topic: string | null): void {
+    for (const cursor of this.#cursors.get(queue)?.values() ?? []) cursor.noteChange(topic);
+  }
+
+  /** Call it before the links `read`. */
+  beginTurn(): void {
+    const { port, links } = this.#context;
+    [this.#queues, this.#nowMs, this.#dueMs] = [this.#port.queues(), port.now(), Infinity];
+    if (this.#queues.length > 0 || this.#cursors.size > 0) {
+      this.#updateCursors();
+      this.#assignQueues();
+    }
+    for (const link of links.values())
+      for (const { destination, addressee } of link.takeReleased())
+        this.#cursors.get(forwardQueueIn(link.filter.host, addressee))?.get(link)?.noteChange(destination);
+    for (const { queue, position } of this.oversized.takeDue(this.#nowMs)) this.#handleReturn(queue, position, false);
+    for (const { queue, position, isOversized } of this.#port.takeLate())
+      this.#handleReturn(queue, position, isOversized);
+  }
+
+  /**
+   * Binds messages to the link, with one copy for all brokers that are at the same message. Each queue is read in the
+   * order of the log, but the origins of a backlog take turns. Returns the log position before which no message waits
+   * for the link any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
+   */
+  read(link: AnyLink, keepsLogOrder: boolean): number {
+    if (this.#queues.length === 0 || !link.isSending) return Infinity;
+    const { remoteDemand } = this.#context;
+    const queues = this.#queuesByLink.get(link.name) ?? [];
+    const sources = queues.filter(({ host }) => host === link.filter.host).map((queue) => this.#open(queue, link));
+    const bindings = this.#choose(link, sources, keepsLogOrder);
+    if (bindings.length > 0 && !this.#port.bind(link.name, bindings)) {
+      for (let i = 0; i < bindings.length; i++) remoteDemand.returnCredit({ link: link.name, creditKey: null });
+      return this.#retry();
+    }
+    const isDropped = ({ queue, excluded }: Source): boolean =>
+      excluded.length === 0 || this.#port.drop(queue.name, excluded, 'dropped');
+    if (!sources.every(isDropped)) return this.#retry();
+    for (const source of sources) this.#watchBacklog(source);
+    return firstPositionAfter(0, sources);
+  }
+
+  /** Lets the origins of the queue take turns for as long as it has a backlog. */
+  #watchBacklog({ queue, cursor, message }: Source): void {
+    cursor.behindSinceMs = message === null ? null : (cursor.behindSinceMs ?? this.#nowMs);
+    if (cursor.behindSinceMs === null || this.#nowMs < cursor.behindSinceMs + backlogAfterMs) {
+      cursor.origins = null;
+      return;
+    }
+    if (cursor.origins === null || cursor.origins.topicCount > 2 * queue.messages + staleTopicsMax) {
+      cursor.origins = new OriginTurns({
+        next: (from) => this.#port.next(queue.name, from),
+        isOutOfOrder: (one) => one.isLeaving || this.oversized.has(queue.name, one),
+      });
+    }
+    if (!cursor.origins.endTurn()) this.#dueMs = this.#nowMs;
+  }
+
+  /** Moves the cursors on, and reserves the link's window for the copies that it returns. */
+  #choose(link: AnyLink, sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
+    const { remoteDemand } = this.#context;
+    const turns = this.#turnsOf(link);
+    const hasFreeWindow = (): boolean => link.window.isOpen && link.freeWindow(this.#nowMs) > 0;
+    const yields = turns.hasServedTopics && hasFreeWindow() && remoteDemand.isAwaited(link.name);
+    if (hasFreeWindow()) turns.hasServedTopics = false;
+    const bindings: TopicBinding[] = [];
+    for (let left = examinedPerTurnMax; left > 0; left--) {
+      const position = nextPositionOf(sources, turns, keepsLogOrder);
+      if (position === Infinity) {
+        turns.frontier = this.#port.applied;
+        return bindings;
+      }
+      const at = sourcesOfCopy(link, sources, position);
+      const taking = at.filter((source) => this.#takes(link, source));
+      if (taking.length > 0 && (yields || !hasFreeWindow())) return bindings;
+      turns.steps++;
+      if (taking.length > 0) {
+        const overtaking = keepsLogOrder ? null : this.#findOvertaking(link, taking, sources);
+        bindings.push(this.#reserve(link, overtaking ?? { message: taking[0]!.message!, sources: taking }));
+        turns.hasServedTopics = true;
+        if (overtaking !== null) continue;
+      }
+      turns.frontier = Math.max(turns.frontier, position - 1);
+      for (const source of at) {
+        const { queue, cursor } = source;
+        cursor.from = Math.max(cursor.from, position + 1);
+        source.message = this.#port.next(queue.name, cursor.from);
+      }
+    }
+    this.#dueMs = this.#nowMs;
+    return bindings;
+  }
+
+  /** Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none. */
+  #findOvertaking(link: AnyLink, due: readonly Source[], all: readonly Source[]): Copy | null {
+    // A message of a refused lane never overtakes: its retry and its rounds are sent only from the cursor.
+    const maySend = ({ queue }: Source, message: WaitingForward): boolean =>
+      !link.lanes.hasRefusedLately(message.destination, queue.broker) && this.#judge(link, queue, message) === 'send';
+    for (const source of due) {
+      const message = source.cursor.origins?.findOvertaking(source.message!, (one) => maySend(source, one)) ?? null;
+      if (message === null) continue;
+      const shares = (other: Source): boolean =>
+        other === source || (other.cursor.origins?.hasAsOldest(message) === true && maySend(other, message));
+      return { message, sources: all.filter(shares) };
+    }
+    return null;
+  }
+
+  #reserve(link: AnyLink, { message, sources }: Copy): TopicBinding {
+    const { destination, bytes, position } = message;
+    this.#context.remoteDemand.reserve({ link: link.name, creditKey: null }, destination, bytes);
+    for (const { queue, cursor } of sources) {
+      link.lanes.spend(destination, queue.broker);
+      cursor.origins?.noteChosen(message);
+    }
+    return { position, to: sources.map(({ queue }) => queue.broker) };
+  }
+
+  #turnsOf(link: AnyLink): Turns {
+    if (!this.#turns.has(link)) this.#turns.set(link, { frontier: 0, steps: 0, hasServedTopics: false });
+    return this.#turns.get(link)!;
+  }
+
+  /**
+   * Drops the cursors of empty queues and removed links, and tells the remaining cursors if the network has changed.
+   */
+  #updateCursors(): void {
+    const { links } = this.#context;
+    this.#cursors = new Map(this.#queues.map(({ name }) => [name, this.#cursors.get(name) ?? new Map()]));
+
+    const before = this.#network;
+    const sending = [...links.values()].filter((link) => link.isSending);
+    const networkLinksVersion = this.#port.routes.version;
+    const hasSameLinks = sending.length === before.sending.length && sending.every((l, i) => l === before.sending[i]);
+    if (hasSameLinks && networkLinksVersion === before.networkLinksVersion) return;
+    this.#network = { sending, networkLinksVersion };
+    for (const byLink of this.#cursors.values())
+      for (const [link, cursor] of byLink) {
+        if (links.get(link.name) === link) cursor.noteChange(null);
+        else byLink.delete(link);
+      }
+  }
+
+  /** A message is back in its queue, or is due for another attempt. */
+  #handleReturn(queue: string, position: number, isOversized: boolean): void {
+    const message = this.#port.next(queue, position);
+    if (message?.position !== position) return;
+    if (isOversized) {
+      const found = this.#queues.find(({ name }) => name === queue)!;
+      return this.oversized.add(found, message, this.#nowMs);
+    }
+    for (const [link, cursor] of this.#cursors.get(queue)!)
+      cursor.returnTo(message, inHeldSharedLane(link, bareName(queue), message));
+  }
+
+  #assignQueues(): void {
+    this.#queuesByLink.clear();
+    for (const queue of this.#queues.filter(({ isPaused }) => !isPaused))
+      for (const link of this.#linksTo(queue)) {
+        if (!this.#queuesByLink.has(link)) this.#queuesByLink.set(link, []);
+        this.#queuesByLink.get(link)!.push(queue);
+      }
+  }
+
+  /**
+   * The links that can carry messages to the queue's broker. A missing route does not rule a link out: a neighbour whose
+   * best route leads back through this broker announces none, although it may have a way around a filter.
+   */
+  #linksTo({ broker, host }: ForwardQueue): Iterable<string> {
+    const { demand } = this.#context;
+    const { routes } = this.#port;
+    if (!routes.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
+    return new Set([...demand.linksTo(broker), ...routes.allLinksTo(broker, host)]);
+  }
+
+  #open(queue: ForwardQueue, link: AnyLink): Source {
+    const { port, demand } = this.#context;
+    const byLink = this.#cursors.get(queue.name)!;
+    const known = byLink.get(link);
+    const keptThrough = this.#port.kept.get(queue.name)?.through ?? 0;
+    const cursor = known?.keptThrough === keptThrough ? known : new ForwardCursor(keptThrough);
+    byLink.set(link, cursor);
+    const isLaneHeld = ({ destination }: SkippedForward): boolean =>
+      link.lanes.isLaneHeld({ destination, addressee: queue.broker });
+    cursor.review(queue.firstPosition, (message) => {
+      if (message.isOfSharedLane) return isLaneHeld(message);
+      const verdict = this.#judge(link, queue, message);
+      // The end of that hold will name the lane and not the topic, so the cursor must record these messages anew.
+      if (verdict === 'skip' && inHeldSharedLane(link, queue.broker, message) !== null) return false;
+      if (verdict === 'wait') cursor.noteChange(message.destination);
+      return verdict === 'skip' || verdict === 'wait';
+    });
+    if (port.checksInvariants && !demand.hasMoreChanges)
+      for (const message of cursor.unchanged(queue.firstPosition))
+        assert(
+          message.isOfSharedLane ? isLaneHeld(message) : this.#judge(link, queue, message) !== 'send',
+          'an event tells a link to return to a skipped topic',
+        );
+    return { queue, cursor, message: this.#port.next(queue.name, cursor.from), excluded: [] };
+  }
+
+  /** Whether the link sends the source's message. If not, the cursor or the source records the reason. */
+  #takes(link: AnyLink, { queue, cursor, message: found, excluded }: Source): boolean {
+    const message = found!;
+    if (message.isLeaving || cursor.origins?.isChosen(message) === true) return false;
+    if (this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
+    const verdict = this.#judge(link, queue, message);
+    const inLane = verdict === 'skip' ? inHeldSharedLane(link, queue.broker, message) : null;
+    if (inLane !== null) {
+      if (!cursor.joinsSkipped(inLane)) cursor.skip(inLane);
+      return false;
+    }
+    if (verdict === 'skip' || verdict === 'wait') cursor.skip(message);
+    if (verdict === 'wait') cursor.noteChange(message.destination);
+    else if (verdict === 'oversized') this.oversized.add(queue, message, this.#nowMs);
+    else if (verdict === 'excluded') excluded.push(message.position);
+    return verdict === 'send';
+  }
+
+  #judge(link: AnyLink, queue: ForwardQueue, message: WaitingForward): Verdict {
+    const { router, replaced } = this.#context;
+    const { broker } = queue;
+    if (replaced.keepsBack(queue, message)) return 'skip';
+    const chosen = router.linkTo(message, broker);
+    if (chosen === undefined) {
+      if (router.linkTo({ ...message, bytes: 0 }, broker) !== undefined) return 'oversized';
+      return this.#port.isExcluded(message, broker) ? 'excluded' : 'wait';
+    }
+    if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';
+    const allowedMs = router.earliestReturnMs(message, link.peer);
+    if (allowedMs <= this.#nowMs) return 'send';
+    this.#dueMs = Math.min(this.#dueMs, allowedMs);
+    return 'wait';
+  }
+
+  /** The log accepts nothing now. All links begin again with the first messages. */
+  #retry(): number {
+    for (const byLink of this.#cursors.values()) byLink.clear();
+    this.#dueMs = Math.min(this.#dueMs, this.#nowMs + retryMs);
+    return 0;
+  }
+}
+
+/** Returns the cursor's record of a message that a shared lane holds; null: no such lane holds it. */
+function inHeldSharedLane({ lanes }: AnyLink, broker: string, message: WaitingForward): SkippedForward | null {
+  const lane = lanes.findHeldShared(message.destination, broker);
+  return lane === undefined ? null : { ...message, destination: lane.destination, isOfSharedLane: true };
+}
+
+/** Returns the lowest position above `position` among the sources' next messages; Infinity: there is none. */
+function firstPositionAfter(position: number, sources: readonly Source[]): number {
+  let first = Infinity;
+  for (const { message } of sources)
+    if (message !== null && message.position > position) first = Math.min(first, message.position);
+  return first;
+}
+
+/**
+ * Returns the position of the next message to examine. Usually that is the oldest message, so that a broker with a
+ * backlog catches up, and then shares copies again. One step in `stepsPerCurrent` is for the brokers without a backlog.
+ */
+function nextPositionOf(sources: readonly Source[], { steps, frontier }: Turns, keepsLogOrder: boolean): number {
+  const isForCurrent = !keepsLogOrder && steps % stepsPerCurrent === 0;
+  const current = isForCurrent ? firstPositionAfter(frontier, sources) : Infinity;
+  return current === Infinity ? firstPositionAfter(0, sources) : current;
+}
+
+/** Returns the sources that share the next copy of that message. A retry is for one broker alone. */
+function sourcesOfCopy({ lanes }: AnyLink, sources: readonly Source[], position: number): readonly Source[] {
+  const at = sources.filter(({ message }) => message?.position === position);
+  const retrying = lanes.isEmpty
+    ? undefined
+    : at.find(({ queue, message }) => lanes.isRetrying(message!.destination, queue.broker));
+  return retrying === undefined ? at : [retrying];
+}

@@ -1,0 +1,122 @@
+import type { ForwardPort, ForwardQueue, OversizedMessages, WaitingForward } from '../../../links/link-port.ts';
+
+/** The pause before the next attempt doubles with each one that fails. */
+const pauseMs = 1000;
+const pauseMsMax = 30_000;
+/** If the last messages of a group were tried and have not come back within this time, they count as accepted. */
+const staleMs = 5000;
+/** Messages that one entry of the log deletes. */
+const droppedPerEntryMax = 4000;
+
+interface Group {
+  readonly queue: string;
+  readonly destination: string;
+  readonly broker: string;
+  /** In the order of their next attempts. */
+  readonly positions: Set<number>;
+  bytesMax: number;
+  pauseMs: number;
+  dueMs: number;
+  /** The number of messages in the last attempt; 0: one of them has come back since, or there was no attempt yet. */
+  tried: number;
+}
+
+/**
+ * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they stay in their
+ * queue while later ones overtake them. After a pause, one message of each topic is tried again. As long as no message
+ * returns as too large, each further attempt has twice as many messages. A new master does not know these messages, and
+ * finds them again when it tries to send them.
+ */
+export class OversizedForwards {
+  readonly #port: ForwardPort;
+  readonly #groups = new Map<string, Group>();
+  /** When `takeDue` has work; Infinity: never. */
+  dueMs: number = Infinity;
+
+  constructor(port: ForwardPort) {
+    this.#port = port;
+  }
+
+  has(queue: string, { destination, position }: WaitingForward): boolean {
+    return this.#groups.size > 0 && this.#groups.get(`${queue} ${destination}`)?.positions.has(position) === true;
+  }
+
+  add({ name: queue, broker }: ForwardQueue, { destination, position, bytes }: WaitingForward, nowMs: number): void {
+    const key = `${queue} ${destination}`;
+    let group = this.#groups.get(key);
+    if (group === undefined) {
+      group = {
+        queue,
+        destination,
+        broker,
+        positions: new Set(),
+        bytesMax: 0,
+        pauseMs,
+        dueMs: nowMs + pauseMs,
+        tried: 0,
+      };
+      this.#groups.set(key, group);
+    } else if (group.tried > 0) {
+      group.pauseMs = Math.min(group.pauseMs * 2, pauseMsMax);
+      group.dueMs = nowMs + group.pauseMs;
+      group.tried = 0;
+    }
+    group.positions.add(position);
+    group.bytesMax = Math.max(group.bytesMax, bytes);
+    this.dueMs = Math.min(this.dueMs, group.dueMs);
+  }
+
+  /** Forgets the messages that the links should try again, and returns them. */
+  takeDue(nowMs: number): readonly { readonly queue: string; readonly position: number }[] {
+    if (nowMs < this.dueMs) return [];
+    const due: { queue: string; position: number }[] = [];
+    this.dueMs = Infinity;
+    for (const [key, group] of this.#groups) {
+      if (group.dueMs <= nowMs) {
+        const tried = this.#present(group).slice(0, group.tried * 2 || 1);
+        if (tried.length === 0) {
+          this.#groups.delete(key);
+          continue;
+        }
+        for (const position of tried) if (group.positions.delete(position)) due.push({ queue: group.queue, position });
+        group.tried = tried.length;
+        group.dueMs = nowMs + (group.positions.size === 0 ? staleMs : pauseMs);
+      }
+      this.dueMs = Math.min(this.dueMs, group.dueMs);
+    }
+    return due;
+  }
+
+  list(): readonly OversizedMessages[] {
+    return [...this.#groups.values()].flatMap((group) => {
+      const { destination, broker, tried, bytesMax } = group;
+      const messages = this.#present(group).length + tried;
+      return messages === 0 ? [] : [{ destination, broker, messages, bytesMax }];
+    });
+  }
+
+  /** Deletes the broker's messages, and returns their number. Null: some are on their way, or the log accepts nothing. */
+  discard(broker: string): number | null {
+    const groups = [...this.#groups].filter(([, group]) => group.broker === broker);
+    if (groups.some(([, { tried }]) => tried > 0)) return null;
+    let count = 0;
+    for (const [key, group] of groups) {
+      const positions = this.#present(group).toSorted((one, other) => one - other);
+      count += positions.length;
+      while (positions.length > 0)
+        if (!this.#port.drop(group.queue, positions.splice(0, droppedPerEntryMax), 'purged')) return null;
+      this.#groups.delete(key);
+    }
+    return count;
+  }
+
+  /**
+   * Returns the group's positions that are still in the queue. Expiry, limits and operators remove messages without
+   * notice.
+   */
+  #present({ queue, positions }: Group): readonly number[] {
+    for (const position of positions)
+      if (this.#port.next(queue, position)?.position !== position) positions.delete(position);
+    return [...positions];
+  }
+}

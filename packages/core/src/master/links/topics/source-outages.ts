@@ -1,0 +1,100 @@
+import { keyInHost } from '../../../links/hosted-ids.ts';
+import { presenceIn } from '../demand/demand-route.ts';
+import type { LinkContext } from '../link-context.ts';
+
+/** Two brokers notice the end of their connection at times that differ by up to this part of `holdMs`. */
+const marginShare = 1 / 4;
+/** The clock of the other broker may be behind by this much. */
+const clockMarginMs = 1000;
+
+interface Outage {
+  readonly host: string;
+  readonly sinceMs: number;
+  /** The subscribers have been told while the outage lasts. */
+  isReported: boolean;
+}
+
+/**
+ * Tells this broker's subscribers of topics when they may have missed messages of a *source*: a broker that sends to
+ * this one, directly or through others. A source keeps its messages for an unreachable subscriber only for `holdMs`.
+ *
+ * For example, the link from Paris is down from 12:00 to 12:05. Paris keeps the messages up to 12:01, and sends them at
+ * 12:05, so the gap comes behind these. A subscriber here gets `gap:true` with its first message that was sent after
+ * 12:01, which may come from a local producer. It gets it again with the first one that was sent after 12:03, halfway
+ * through the gap, because Paris has dropped further messages since the first mark.
+ */
+export class SourceOutages {
+  readonly #context: LinkContext;
+  readonly #startedMs: number;
+  /** The sources that are reached, and those that are away, by `keyInHost`. */
+  readonly #reached = new Set<string>();
+  readonly #outages = new Map<string, Outage>();
+  /** The brokers that have sent messages before this mastership. */
+  readonly #earlierSenders: ReadonlySet<string>;
+  /** When `reportDue` has work. */
+  nextMs: number = Infinity;
+
+  constructor(context: LinkContext) {
+    this.#context = context;
+    this.#startedMs = context.port.now();
+    this.#earlierSenders = new Set(Array.from(context.port.state.receivedSeries(), ({ id }) => id.broker));
+  }
+
+  /** A link or a route to that broker has come or gone. */
+  update(broker: string, host: string): void {
+    const { port, options } = this.#context;
+    const key = keyInHost(broker, host);
+    const nowMs = port.now();
+    if (!this.#isReached(broker, host)) {
+      if (!this.#reached.delete(key)) return;
+      this.#outages.set(key, { host, sinceMs: nowMs, isReported: false });
+      this.nextMs = Math.min(this.nextMs, nowMs + options.holdMs);
+      return;
+    }
+    if (this.#reached.has(key)) return;
+    this.#reached.add(key);
+    const gapFromMs = this.#findGapStart(broker, this.#outages.get(key));
+    this.#outages.delete(key);
+    if (nowMs >= gapFromMs - marginShare * options.holdMs)
+      this.#report(host, Math.min((gapFromMs + nowMs) / 2, nowMs - clockMarginMs));
+  }
+
+  /** Reports the outages that have lasted for `holdMs`. */
+  reportDue(): void {
+    const { port, options } = this.#context;
+    if (this.nextMs === Infinity || port.now() < this.nextMs) return;
+    this.nextMs = Infinity;
+    for (const outage of this.#outages.values()) {
+      if (outage.isReported) continue;
+      const dueMs = outage.sinceMs + options.holdMs;
+      outage.isReported = dueMs <= port.now();
+      if (outage.isReported) this.#report(outage.host, dueMs);
+      else this.nextMs = Math.min(this.nextMs, dueMs);
+    }
+  }
+
+  /** Returns the time from which the returning source keeps no messages for this broker; Infinity: it is a new one. */
+  #findGapStart(broker: string, outage: Outage | undefined): number {
+    const { holdMs } = this.#context.options;
+    if (outage !== undefined) return outage.sinceMs + holdMs;
+    // A new master does not know for how long a source has been away. It assumes a gap unless the source returns as
+    // promptly as links do after a fail-over.
+    return this.#earlierSenders.has(broker) ? this.#startedMs + 2 * marginShare * holdMs : Infinity;
+  }
+
+  /** A broker behind a neighbour is known only by its general route, which it announces over duplex links. */
+  #isReached(broker: string, host: string): boolean {
+    const { links, linkOptions, demand } = this.#context;
+    const routedOver = demand.findRoute(presenceIn(host), broker)?.link;
+    for (const [name, { state, peer, filter }] of links) {
+      const brings = state === 'open' && filter.host === host && linkOptions.get(name)!.takes;
+      if (brings && (peer === broker || name === routedOver)) return true;
+    }
+    return false;
+  }
+
+  #report(host: string, fromMs: number): void {
+    const { port, proposals } = this.#context;
+    proposals.add(() => port.incoming.reportGap(host, fromMs));
+  }
+}

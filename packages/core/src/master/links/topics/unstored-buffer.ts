@@ -1,0 +1,85 @@
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import type { OutgoingPort, UnstoredMessage } from '../../../links/link-port.ts';
+import { Fifo } from '../../../model/fifo.ts';
+
+/** Memory for the waiting messages, together with the bytes that wait in the link's connection. */
+export const memoryBytesMax: number = 32 << 20;
+/** Memory for a message besides its header block and body. */
+export const overheadBytes = 400;
+
+export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
+  return headerBlock.length + body.length;
+}
+
+/**
+ * The topic messages of a link that are not stored, in order. A message waits here while it is `pending`
+ * (`UnstoredMessage.state`), and until earlier stored messages and announcements are sent. No window limits these
+ * messages, so the buffer drops and counts those for which it has no room.
+ */
+export class UnstoredBuffer {
+  readonly #port: Pick<OutgoingPort, 'countDropped'>;
+  readonly #bytesMax: number;
+  readonly #messages = new Fifo<UnstoredMessage>();
+  #bytes = 0;
+  /** The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone. */
+  #released = 0;
+  #taken = 0;
+
+  /** All waiting messages may leave at once, so the buffer holds no more bytes than the link may send in a second. */
+  constructor(port: Pick<OutgoingPort, 'countDropped'>, bytesPerSecondMax: number) {
+    this.#port = port;
+    this.#bytesMax = bytesPerSecondMax;
+  }
+
+  get isEmpty(): boolean {
+    return this.#messages.size === 0;
+  }
+
+  /** False: the message is dropped. `unsentBytes`: see `ConnectionPort.countUnsentBytes`. */
+  add(unstored: UnstoredMessage, unsentBytes: number): boolean {
+    const memoryBytes = this.#bytes + this.#messages.size * overheadBytes + unsentBytes;
+    if (this.#bytes >= this.#bytesMax || memoryBytes > memoryBytesMax) {
+      this.#port.countDropped(unstored.message, 'link-full');
+      return false;
+    }
+    this.#messages.push(unstored);
+    this.#bytes += sizeOf(unstored.message);
+    return true;
+  }
+
+  /**
+   * Releases the messages whose place in the order is before that log position, up to the first one that is still
+   * `pending`. Returns the number of the last released message; null: this call has released none.
+   */
+  release(beforePosition: number): number | null {
+    const from = (this.#released = Math.max(this.#released, this.#taken));
+    for (; this.#released < this.#taken + this.#messages.size; this.#released++) {
+      const next = this.#messages.at(this.#released - this.#taken)!;
+      if (next.after >= beforePosition || next.state() === 'pending') break;
+    }
+    return this.#released === from ? null : this.#released;
+  }
+
+  /** Sends the messages up to that number that come before that log position. False: one of them is still `pending`. */
+  take(through: number, beforePosition: number, send: (message: ForwardedMessage) => void): boolean {
+    while (this.#taken < through && (this.#messages.peek()?.after ?? Infinity) < beforePosition) {
+      const state = this.#messages.peek()!.state();
+      if (state === 'pending') return false;
+      const message = this.#shift();
+      if (state === 'ready') send(message);
+    }
+    return true;
+  }
+
+  /** Drops all messages, because the connection has ended. */
+  clear(): void {
+    while (this.#messages.size > 0) this.#port.countDropped(this.#shift(), 'link-down');
+  }
+
+  #shift(): ForwardedMessage {
+    const { message } = this.#messages.shift()!;
+    this.#bytes -= sizeOf(message);
+    this.#taken++;
+    return message;
+  }
+}

@@ -1,0 +1,74 @@
+import { isTopic } from '@lockstep/kernel';
+
+import type { ForwardedMessage, ForwardingTarget } from '../../../links/forwarded-message.ts';
+import type { UnstoredMessage } from '../../../links/link-port.ts';
+import type { LinkContext } from '../link-context.ts';
+import type { Link } from '../protocol/link.ts';
+import { isAddressed } from '../transfers/forwarded-messages.ts';
+import { sizeOf } from './unstored-buffer.ts';
+
+/**
+ * Routes the messages that are not stored. They have no numbers and arrive at most once: a message that no link takes
+ * now is dropped and counted.
+ *
+ * For example, a hub receives such a message for the hub, Lyon and Nice. `receive` delivers it to the hub's
+ * subscribers, and gives it to `core` for the other two. `core` notes its place among the stored messages, and calls
+ * `send`. That puts one copy into the outbox of each link, addressed to the brokers behind that link.
+ */
+export class UnstoredRouter {
+  readonly #context: LinkContext;
+
+  constructor(context: LinkContext) {
+    this.#context = context;
+  }
+
+  /** Takes a message from a link. False: the log accepts nothing now, and nothing has happened. */
+  receive(message: ForwardedMessage): boolean {
+    const { incoming } = this.#context.port;
+    const { broker: self } = this.#context.self;
+    const { destination } = message;
+
+    const isForThisBroker = !isAddressed(destination) || message.to.some(([broker]) => broker === self);
+    if (isForThisBroker && isTopic(destination)) {
+      incoming.deliverUnstored(message);
+    } else if (isForThisBroker) {
+      const isHandled = incoming.enqueueUnnumbered(message);
+      if (!isHandled) return false;
+    }
+
+    const others = message.to.filter(([broker]) => broker !== self);
+    if (others.length > 0) incoming.relayUnstored({ ...message, to: others, path: [...message.path, self] });
+    return true;
+  }
+
+  /** Sends one copy over each link that leads to an addressed broker. */
+  send({ message, after, state }: UnstoredMessage): void {
+    const { port, router, links, outboxes } = this.#context;
+    const { destination, path } = message;
+    const nowMs = port.now();
+    const bytes = sizeOf(message);
+    const routed = { destination, path, arrivedMs: nowMs, bytes };
+
+    const targetsByLink = new Map<Link<ForwardedMessage>, ForwardingTarget[]>();
+    for (const target of message.to) {
+      const broker = target[0];
+      const chosen = router.linkTo(routed, broker);
+      const link = chosen && links.get(chosen.name);
+      const isRefused = link?.lanes.isPaused(destination, broker, nowMs) === true;
+      // A message must wait before it returns to a broker that it has passed, and a non-stored message can't wait.
+      if (link?.isReady(nowMs) === true && !isRefused && !path.includes(link.peer)) {
+        const earlier = targetsByLink.get(link) ?? [];
+        targetsByLink.set(link, [...earlier, target]);
+      } else {
+        const cause = isRefused ? 'link-refused' : router.findDropCause(routed, broker);
+        port.outgoing.countDropped({ destination, to: [target] }, cause);
+      }
+    }
+
+    for (const [link, to] of targetsByLink) {
+      const copy = to.length === message.to.length ? message : { ...message, to };
+      const isBuffered = outboxes.get(link.name)!.addUnstored({ message: copy, after, state });
+      if (isBuffered) link.spendRate(bytes, nowMs);
+    }
+  }
+}

@@ -1,0 +1,149 @@
+import type { ReceivedTransfer } from '../../../links/link-port.ts';
+import type { RefusedNumber, SharedRefusal } from '../../../links/received-series.ts';
+import { compareSeries, receivedSeriesKey } from '../../../links/series-id.ts';
+import type { SeriesId } from '../../../links/series-id.ts';
+import { splitComposite } from '../../../model/destinations/composite.ts';
+import { DestinationIndex } from '../../../model/destinations/destination-index.ts';
+
+interface SeriesLanes {
+  readonly id: SeriesId;
+  /** The number of each closed lane's last refused transfer, the lowest first. */
+  readonly refused: Map<string, number>;
+  /** The number of each closed shared lane's last refused transfer. */
+  readonly shared: Map<string, number>;
+  /** The keys of `shared`, by their topics and patterns. */
+  readonly sharedByTopic: DestinationIndex<string>;
+  /** The shared lanes that each refused transfer has closed. */
+  readonly sharedByNumber: Map<number, readonly string[]>;
+}
+
+/** A topic's message is in one lane for each broker that it names, and a queue's message in one lane. */
+function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly string[] {
+  return to.length === 0 ? [destination] : to.map(([broker]) => `${broker} ${destination}`);
+}
+
+/**
+ * Keeps later messages from overtaking a refused one (ADR 0061). A refusal closes the transfer's lanes, and all later
+ * transfers of a closed lane are refused too. The lane opens again with a transfer that the sender marks as a retry.
+ * The sender does that only when all refused messages of the lane are back in their queue.
+ *
+ * A refusal can also close *shared lanes*, each with all topics of a full queue (`findSharedLanes`). A retry passes such
+ * a lane without opening it, because it may be the retry of another lane with the same topic. The lane opens with the
+ * first transfers after its own retry, which report the refusals as settled.
+ *
+ * Each transfer has a `number`, and reports as `settled` up to which number its sender has processed the answers. For
+ * example, the transfer 5 is refused. 6 was sent before the sender knew that, has `settled` 4, and is held back. The
+ * retry 7 has `settled` 6, and passes.
+ */
+export class ClosedLanes {
+  /** By sender and link, which `receivedSeriesKey` joins into one key. */
+  readonly #bySender = new Map<string, SeriesLanes>();
+
+  /** Whether the transfer must be refused, even if there is room for it. */
+  holdsBack(transfer: ReceivedTransfer): boolean {
+    const refused = this.#find(transfer.series)?.refused;
+    return refused !== undefined && lanesOf(transfer).some((lane) => couldOvertake(transfer, refused.get(lane) ?? 0));
+  }
+
+  /** Returns the shared lanes that hold back a transfer for this broker. */
+  findShared(transfer: ReceivedTransfer): readonly string[] {
+    const lanes = this.#find(transfer.series);
+    if (lanes === undefined) return [];
+    const closed = [...lanes.sharedByTopic.find(transfer.message.destination)];
+    return closed.filter((lane) => couldOvertake(transfer, lanes.shared.get(lane)!));
+  }
+
+  /** See `IncomingPort.sharedRefusals`. */
+  listShared(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
+    const lanes = this.#bySender.get(receivedSeriesKey(series));
+    if (lanes === undefined || compareSeries(lanes.id, series) !== 0) return [];
+    const numbersByLane = new Map<string, number[]>();
+    for (const { number } of refused)
+      for (const lane of lanes.sharedByNumber.get(number) ?? []) {
+        if (!numbersByLane.has(lane)) numbersByLane.set(lane, []);
+        numbersByLane.get(lane)!.push(number);
+      }
+    return Array.from(numbersByLane, ([lane, numbers]) => ({ topics: splitComposite(lane), numbers }));
+  }
+
+  /**
+   * Call it when the log has accepted the entry that stores or refuses the transfer. `shared`: the shared lanes that its
+   * refusal closes.
+   */
+  note(transfer: ReceivedTransfer, shared: readonly string[]): void {
+    const { series, number, settled, refusal } = transfer;
+    const known = this.#find(series);
+    if (known === undefined && refusal !== 'destination') return;
+    const lanes = known ?? this.#add(series);
+    const { refused } = lanes;
+    for (const lane of lanesOf(transfer)) {
+      if (number <= (refused.get(lane) ?? 0)) continue;
+      // A lane that is refused again moves to the end of the map, whose order `forgetSettled` relies on.
+      if (refusal === 'destination' || transfer.isRetry === true) refused.delete(lane);
+      if (refusal === 'destination') refused.set(lane, number);
+    }
+    if (shared.length > 0) closeShared(lanes, shared, number);
+    forgetSettled(lanes, settled);
+    if (refused.size === 0 && lanes.shared.size === 0) this.#bySender.delete(receivedSeriesKey(series));
+  }
+
+  #add(id: SeriesId): SeriesLanes {
+    const lanes: SeriesLanes = {
+      id,
+      refused: new Map(),
+      shared: new Map(),
+      sharedByTopic: new DestinationIndex(),
+      sharedByNumber: new Map(),
+    };
+    this.#bySender.set(receivedSeriesKey(id), lanes);
+    return lanes;
+  }
+
+  /** A new series begins with the oldest messages, so all its lanes are open. */
+  #find(series: SeriesId): SeriesLanes | undefined {
+    if (this.#bySender.size === 0) return undefined;
+    const known = this.#bySender.get(receivedSeriesKey(series));
+    if (known === undefined || compareSeries(known.id, series) === 0) return known;
+    this.#bySender.delete(receivedSeriesKey(series));
+    return undefined;
+  }
+}
+
+/** `refusedAs`: the number of the lane's last refused transfer. */
+function couldOvertake({ number, settled, isRetry }: ReceivedTransfer, refusedAs: number): boolean {
+  // The sender had already processed the refusal when it chose this message. So it has sent the refused messages
+  // again before this one, or it does not have them any more.
+  if (refusedAs <= settled) return false;
+  // If this broker's log is slow, the sender repeats its transfers. A repeated retry from before the lane's last
+  // refusal must not open the lane again.
+  return isRetry !== true || number <= refusedAs;
+}
+
+function closeShared(
+  { shared, sharedByTopic, sharedByNumber }: SeriesLanes,
+  closed: readonly string[],
+  number: number,
+): void {
+  // The entry of a repeated transfer has no effect, so its first refusal stands.
+  if (sharedByNumber.has(number)) return;
+  sharedByNumber.set(number, closed);
+  for (const lane of closed) {
+    if (!shared.has(lane)) for (const topic of splitComposite(lane)) sharedByTopic.add(topic, lane);
+    shared.set(lane, Math.max(number, shared.get(lane) ?? 0));
+  }
+}
+
+function forgetSettled({ refused, shared, sharedByTopic, sharedByNumber }: SeriesLanes, settled: number): void {
+  for (const [lane, refusedAs] of refused) {
+    if (refusedAs > settled) break;
+    refused.delete(lane);
+  }
+  for (const [number, closed] of sharedByNumber) {
+    if (number > settled) break;
+    sharedByNumber.delete(number);
+    for (const lane of closed.filter((one) => shared.get(one) === number)) {
+      shared.delete(lane);
+      for (const topic of splitComposite(lane)) sharedByTopic.delete(topic, lane);
+    }
+  }
+}

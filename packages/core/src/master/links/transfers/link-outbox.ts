@@ -1,0 +1,138 @@
+import { assert } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import type { LinkPort, UnstoredMessage } from '../../../links/link-port.ts';
+import { compareSeries } from '../../../links/series-id.ts';
+import type { BoundCopy } from '../../../state/links/replicated-link-state.ts';
+import type { BrokerLink, ConnectionPort } from '../broker-links.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { LinkAction } from '../protocol/messages.ts';
+import { UnstoredBuffer } from '../topics/unstored-buffer.ts';
+
+type SendAction =
+  | Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>
+  /** At this place in the order, the messages of the `UnstoredBuffer` up to the number `through` are sent. */
+  | { readonly type: 'sendUnstored'; readonly through: number };
+
+/** Records that are read from the log at a time. */
+const recordsPerReadMax = 64;
+
+/**
+ * The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. No message
+ * overtakes the announcement of an earlier subscription to a topic, because a reply to the message on that topic would
+ * find no subscriber, and be lost.
+ */
+export class LinkOutbox {
+  readonly #link: string;
+  readonly #port: LinkPort;
+  readonly #demand: NetworkDemand;
+  readonly #connections: ConnectionPort;
+  #waiting: SendAction[] = [];
+  #head = 0;
+  /** Messages that wait for a batch of announcements. */
+  #held: { readonly action: SendAction; readonly batch: number }[] = [];
+  readonly #unstored: UnstoredBuffer;
+  readonly #pass = (message: ForwardedMessage): void =>
+    this.#connections.send(this.#link, { type: 'pass', creditKey: null, message });
+
+  constructor(link: BrokerLink, port: LinkPort, demand: NetworkDemand, connections: ConnectionPort) {
+    this.#link = link.name;
+    this.#unstored = new UnstoredBuffer(port.outgoing, link.bytesPerSecondMax);
+    this.#port = port;
+    this.#demand = demand;
+    this.#connections = connections;
+  }
+
+  get awaitsAnnouncement(): boolean {
+    return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
+  }
+
+  get hasUnstored(): boolean {
+    return !this.#unstored.isEmpty;
+  }
+
+  /** Drops all messages, because the connection has ended. */
+  clear(): void {
+    this.#unstored.clear();
+    this.#waiting = [];
+    this.#head = 0;
+    this.#held = [];
+  }
+
+  /** False: the message is dropped. */
+  addUnstored(unstored: UnstoredMessage): boolean {
+    return this.#unstored.add(unstored, this.#connections.countUnsentBytes(this.#link));
+  }
+
+  /**
+   * Lets the non-stored messages go that precede that log position. The caller guarantees that all of the link's stored
+   * topic messages before that position have been pushed.
+   */
+  releaseUnstored(beforePosition: number): void {
+    const through = this.#unstored.release(beforePosition);
+    if (through !== null) this.push({ type: 'sendUnstored', through });
+  }
+
+  push(action: SendAction): void {
+    const progress = this.#demand.progressOf(this.#link);
+    const message = action.type === 'send' ? action.message : null;
+    const isTransfer = message === null;
+    const isEarly = isTransfer && progress !== null && progress.awaitedBatch > progress.sentBatch;
+    // The beginning and the end of a series keep their place among the transfers.
+    const isBehind = this.#held.length > 0 && (isTransfer || message.type === 'begin' || message.type === 'end');
+    if (!isEarly && !isBehind) return void this.#waiting.push(action);
+    this.#held.push({ action, batch: progress?.awaitedBatch ?? 0 });
+  }
+
+  /**
+   * Sends all messages that are ready. Returns the number of a message that this master can't read from the log, or
+   * null.
+   */
+  pump(): number | null {
+    if (this.#held.length > 0) this.#release(this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
+    while (this.#head < this.#waiting.length) {
+      const action = this.#waiting[this.#head]!;
+      if (action.type === 'send') this.#connections.send(this.#link, action.message);
+      else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
+      else {
+        // A message that is not bound any more was settled while it waited here. The receiver has it, so it is skipped.
+        const bound = this.#port.state.bound(this.#link);
+        const copy = bound?.at(action.number);
+        if (this.#port.checksInvariants && copy !== undefined)
+          assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
+        if (copy?.place === null && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
+        const message = copy === undefined ? null : this.#port.outgoing.toForwarded(copy);
+        if (message === undefined) return action.number;
+        if (message === null && copy !== undefined) {
+          this.#readAhead();
+          return null;
+        }
+        if (message !== null) {
+          const { series, number, settled, creditKey, isRetry } = action;
+          const transfer = { type: 'handOver', series, number, settled, creditKey, isRetry, message } as const;
+          this.#connections.send(this.#link, transfer);
+        }
+      }
+      this.#head++;
+    }
+    this.#waiting = [];
+    this.#head = 0;
+    return null;
+  }
+
+  #release(sentBatch: number): void {
+    const first = this.#held.findIndex(({ batch }) => batch > sentBatch);
+    for (const { action } of this.#held.splice(0, first === -1 ? Infinity : first)) this.#waiting.push(action);
+  }
+
+  #readAhead(): void {
+    const series = this.#port.state.bound(this.#link);
+    const copies: BoundCopy[] = [];
+    for (let at = this.#head; at < this.#waiting.length && copies.length < recordsPerReadMax; at++) {
+      const action = this.#waiting[at]!;
+      const copy = action.type === 'sendBound' ? series?.at(action.number) : undefined;
+      if (copy !== undefined) copies.push(copy);
+    }
+    this.#port.outgoing.read(copies);
+  }
+}

@@ -1,0 +1,30 @@
+import type { LinkOverflow } from '../../../links/link-port.ts';
+
+/** A queue stays in the list for this long after it has last missed a message. */
+const reportedMs = 600_000;
+const queuesMax = 100;
+
+/** Counts the topic messages from links that full queues have missed. No producer learns of such a loss. */
+export class LinkOverflows {
+  readonly #now: () => number;
+  /** By queue. The queue that has missed a message most recently comes last. */
+  readonly #all = new Map<string, LinkOverflow & { readonly lastMs: number }>();
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  /** `broker`: the neighbour that has sent the message. */
+  count(queue: string, broker: string): void {
+    const lastMs = this.#now();
+    const known = this.#all.get(queue);
+    const earlier = known !== undefined && lastMs - known.lastMs < reportedMs ? known.messages : 0;
+    this.#all.delete(queue);
+    this.#all.set(queue, { queue, broker, messages: earlier + 1, lastMs });
+    if (this.#all.size > queuesMax) this.#all.delete(this.#all.keys().next().value!);
+  }
+
+  list(): readonly LinkOverflow[] {
+    return [...this.#all.values()].filter(({ lastMs }) => this.#now() - lastMs < reportedMs);
+  }
+}

@@ -1,0 +1,33 @@
+import { readRouteTopic, selectRoutedQueues } from '../../../model/destinations/topic-route.ts';
+import type { PricedMessage } from '../../limits/net-cost.ts';
+import { keepsNewMessagesOut } from '../../limits/queue-limits.ts';
+import type { MasterContext } from '../../master-context.ts';
+
+/**
+ * Returns the shared lanes that the refusal of a topic's message closes: one for each full queue that would get the
+ * message. Such a lane is named by the list of the queue's topics and patterns.
+ *
+ * If no queue is full, the refusal has another cause, such as a second broker to which the copy is addressed. It then
+ * closes the lanes of all the message's queues with `reject-publish`. A queue that is catching up has room most of the
+ * time, and would otherwise lose its order in such a moment.
+ */
+export function findSharedLanes(
+  { state: { declarations }, options, limits }: MasterContext,
+  { destination: route, size }: PricedMessage,
+): readonly string[] {
+  if (!options.hasQueueLimits()) return [];
+  const topic = readRouteTopic(route);
+  // `route` lists the queues that get the message. Only these of them can refuse it; the others miss it when full.
+  const limited = selectRoutedQueues(route, declarations.queuesOf(topic)).filter((queue) => {
+    const policy = options.policyOf(queue);
+    return keepsNewMessagesOut(policy) && policy.rejectsTopics;
+  });
+  // No consumer can make room for this message, so it would stop the queue's other topics for good.
+  if (limited.some((queue) => size > options.policyOf(queue).maxBytes)) return [topic];
+  const added = { messages: 1, bytes: size };
+  // A link cannot be blocked like a producer, so a full queue with `whenFull: wait` refuses its messages too.
+  const includesWaiting = true;
+  const full = limited.filter((queue) => limits.queues.refusalOf(new Map([[queue, added]]), includesWaiting) !== null);
+  const queues = full.length > 0 ? full : limited;
+  return [...new Set(queues.map((queue) => declarations.topicOf(queue) ?? topic))];
+}

@@ -1,0 +1,115 @@
+import { forwardQueueName, isTemporaryQueue, isTopic } from '@lockstep/kernel';
+
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import type { ReceivedTransfer } from '../../../links/link-port.ts';
+import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../../links/received-series.ts';
+import type { SeriesId } from '../../../links/series-id.ts';
+import type { Refusal } from '../../../model/requests.ts';
+import type { PricedMessage } from '../../limits/net-cost.ts';
+import type { MasterContext } from '../../master-context.ts';
+import { ClosedLanes } from './closed-lanes.ts';
+import { findSharedLanes } from './shared-lanes.ts';
+
+const onlyHere = { includesThisBroker: true, others: [] };
+
+/** False for the bridge to another product, whose refusals close no lanes. */
+function marksRetries({ isRetry }: ReceivedTransfer): boolean {
+  return isRetry !== undefined;
+}
+
+/** Only topic messages for this broker's own queues share lanes. */
+function mayShareLanes({ message }: ReceivedTransfer, { addressees }: PricedMessage): boolean {
+  return addressees!.includesThisBroker && isTopic(message.destination);
+}
+
+/**
+ * Decides whether this broker stores a transfer, or refuses it, so that the sender keeps the message.
+ *
+ * A `TransferRefusal` names what is at fault: the `message` is too large, its `destination` has no room, or its
+ * temporary queue is `gone`. A topic message or a reply names its receiving brokers in `to`; for a queue's message that
+ * list is empty.
+ *
+ * A transfer takes these steps. The link asks `refusalOf`, which needs no routing. `MasterIncomingPort` routes the
+ * message, asks `staysAtSender`, proposes the entry, and calls `noteProposed`.
+ *
+ * Invariant: no message overtakes an earlier one of its lane that was refused for lack of room. For example, a full
+ * queue refuses the transfer 5. The transfer 6 is then refused too, even if a consumer has made room meanwhile.
+ */
+export class TransferAdmission {
+  readonly #context: MasterContext;
+  readonly #closedLanes = new ClosedLanes();
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+  }
+
+  /** Returns the limit for which this broker would refuse such a message for itself; null: it has room. */
+  findLimit({ destination, size }: { destination: string; size: number }): Refusal | null {
+    return this.#context.limits.refusalOfReceived({ destination, size, addressees: onlyHere });
+  }
+
+  refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {
+    const limit = this.findLimit({ destination, size: headerBlock.length + body.length });
+    if (limit?.code === 'too-large') return 'message';
+    if (this.#isAbandoned(destination)) return 'gone';
+    // `staysAtSender` decides about an addressed message, because only its route shows which queues get it.
+    return limit === null || to.length > 0 ? null : 'destination';
+  }
+
+  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
+    return this.#closedLanes.listShared(series, refused);
+  }
+
+  /**
+   * Describes the message for the limits. It needs room only for the brokers to which it is addressed, even if further
+   * brokers want its topic.
+   *
+   * `route`: the destination as the log entry encodes it, which for a topic lists the queues that get the message.
+   */
+  toPriced({ destination, headerBlock, body, to, path }: ForwardedMessage, route: string): PricedMessage {
+    const { links } = this.#context.state;
+    const size = headerBlock.length + body.length;
+    if (to.length === 0) return { destination: route, size, addressees: onlyHere };
+    const brokers = to.map(([broker]) => broker);
+    const others = brokers.filter((one) => one !== links.self.broker && !links.isExcluded(destination, one, path));
+    return {
+      destination: route,
+      size,
+      addressees: { includesThisBroker: brokers.includes(links.self.broker), others },
+    };
+  }
+
+  /** True if the message must be refused at present: there is no room, or it would overtake a refused one. */
+  staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
+    if (!marksRetries(transfer)) return this.#lacksRoom(transfer, priced);
+    if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
+    return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
+  }
+
+  /** Call it when the log has accepted the entry that stores or refuses the transfer. It opens and closes lanes. */
+  noteProposed(transfer: ReceivedTransfer, priced: PricedMessage): void {
+    if (marksRetries(transfer)) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
+  }
+
+  #sharedLanesClosedBy(transfer: ReceivedTransfer, priced: PricedMessage): readonly string[] {
+    if (transfer.refusal !== 'destination' || !mayShareLanes(transfer, priced)) return [];
+    const closed = this.#closedLanes.findShared(transfer);
+    return closed.length > 0 ? closed : findSharedLanes(this.#context, priced);
+  }
+
+  #lacksRoom({ message: { destination, to } }: ReceivedTransfer, priced: PricedMessage): boolean {
+    const { limits, options } = this.#context;
+    const { forwards } = limits;
+    if (to.length === 0) return options.hasQueueLimits() && forwards.refusesQueued(destination, priced.size);
+    if (limits.refusalOfReceived(priced) !== null) return true;
+    return priced.addressees!.others.some((broker) =>
+      forwards.refusesTransit(forwardQueueName(destination, broker), destination, priced.size),
+    );
+  }
+
+  /** The queue is a temporary one of this broker, and its owner is gone. */
+  #isAbandoned(queue: string): boolean {
+    const { links, temporaryQueues } = this.#context.state;
+    return isTemporaryQueue(queue) && !links.hasRemoteDemand(queue) && !temporaryQueues.accepts(queue);
+  }
+}

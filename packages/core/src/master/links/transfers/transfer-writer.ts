@@ -1,0 +1,227 @@
+import { isNamedQueue, isTopic } from '@lockstep/kernel';
+
+import { withoutOldExpiry } from '../../../links/forwarded-message.ts';
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import type { IncomingPort, LinkOverflow, ReceivedTransfer } from '../../../links/link-port.ts';
+import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../../links/received-series.ts';
+import type { SeriesId } from '../../../links/series-id.ts';
+import { enqueueCommand } from '../../../model/commands/encoder.ts';
+import { commandType, commandVersion } from '../../../model/commands/format.ts';
+import { receiveMessageCommand } from '../../../model/commands/links.ts';
+import { encodeNotedRoute } from '../../../model/destinations/topic-route.ts';
+import { hasFeature } from '../../../model/features.ts';
+import { RecentSet } from '../../../model/recent-set.ts';
+import type { Refusal } from '../../../model/requests.ts';
+import { toTopicDelivery } from '../../../protocol/to-topic-delivery.ts';
+import { originOf } from '../../../state/queues/dead-letter-origins.ts';
+import type { PricedMessage } from '../../limits/net-cost.ts';
+import type { MasterContext } from '../../master-context.ts';
+import type { LocalCapacityTracker } from '../demand/local-capacity-tracker.ts';
+import { IncomingUnstored } from '../topics/incoming-unstored.ts';
+import { LinkOverflows } from './link-overflows.ts';
+import { TransferAdmission } from './transfer-admission.ts';
+import type { MasterOutgoingPort } from './transfer-reader.ts';
+
+/**
+ * The capacity of `#overtaken`. If that set has forgotten a message, and the message is refused again, the topic's
+ * streams get a second gap for the same message.
+ */
+const overtakenMax = 10_000;
+const noQueues: readonly string[] = [];
+
+/**
+ * Writes the messages that arrive over links to the log. `TransferAdmission` decides which of them are refused, and
+ * `IncomingUnstored` takes the topic messages that need no entry.
+ *
+ * Invariant: each transfer becomes an entry, even if it is refused. The entry then only uses up the transfer's number,
+ * and the sender keeps the message. If a method returns false, the link must offer the same message again later.
+ */
+export class MasterIncomingPort implements IncomingPort {
+  readonly #context: MasterContext;
+  readonly #capacity: LocalCapacityTracker;
+  readonly #now: () => number;
+  readonly #admission: TransferAdmission;
+  readonly #overflows: LinkOverflows;
+  /** The topic messages that were refused for their size, by topic, origin and number. */
+  readonly #overtaken = new RecentSet<string>(overtakenMax);
+  readonly unstored: IncomingUnstored;
+
+  constructor(context: MasterContext, capacity: LocalCapacityTracker, outgoing: MasterOutgoingPort, now: () => number) {
+    this.#context = context;
+    this.#capacity = capacity;
+    this.#now = now;
+    this.#admission = new TransferAdmission(context);
+    this.#overflows = new LinkOverflows(context.options.monotonicMs);
+    this.unstored = new IncomingUnstored(context, outgoing);
+  }
+
+  get overflows(): readonly LinkOverflow[] {
+    return this.#overflows.list();
+  }
+
+  /** Returns the limit that would now refuse such a message for this broker itself; null: none. */
+  findLimit(message: { destination: string; size: number }): Refusal | null {
+    return this.#admission.findLimit(message);
+  }
+
+  /**
+   * Returns why a transfer is refused, without proposing anything; null: no reason is known so far. `gone`: its
+   * destination was deleted for good. `message`: this one message is too large. `destination`: there is no room at
+   * present.
+   */
+  refusalOf(message: ForwardedMessage): TransferRefusal | null {
+    return this.#admission.refusalOf(message);
+  }
+
+  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
+    return this.#admission.sharedRefusals(series, refused);
+  }
+
+  reportGap(host: string, fromMs: number): boolean {
+    const { options, proposer } = this.#context;
+    if (!hasFeature(options, 'linkGaps')) return true;
+    // The time of the links ignores `lockstep clocks set`, and that of the messages does not.
+    const sentFromMs = fromMs + this.#context.now() - this.#now();
+    const position = proposer.proposeOne((out) => {
+      out.byte(commandVersion);
+      out.byte(commandType.linkGap);
+      out.text(host);
+      out.number(Math.max(0, Math.floor(sentFromMs)));
+    });
+    if (position !== null) this.unstored.noteStored(position);
+    return position !== null;
+  }
+
+  deliverUnstored(message: ForwardedMessage): void {
+    this.unstored.deliver(message);
+  }
+
+  relayUnstored(message: ForwardedMessage): void {
+    this.unstored.relay(message);
+  }
+
+  /**
+   * Proposes the entry for one transfer, which stores the message or records its refusal. False: offer it again later.
+   *
+   * `received.refusal` is the earlier result of `refusalOf`. A transfer without one can still be refused here.
+   */
+  receiveMessage(received: ReceivedTransfer): boolean {
+    const { options, copier } = this.#context;
+    const message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
+    let transfer = message === received.message ? received : { ...received, message };
+    const { destination, home } = message;
+
+    // Here, `route` is the destination as the log entry encodes it, and no path over links. For a topic, it lists the
+    // queues that select the message. For a subscription's dead letter, it notes the topic to which that was sent.
+    let route = home?.topic ? encodeNotedRoute(destination, home.topic) : destination;
+    let missedQueues = noQueues;
+    if (isTopic(destination) && transfer.refusal === null) {
+      const topicRoute = this.#routeTopic(message);
+      if (topicRoute === null) return false;
+      route = topicRoute;
+      missedQueues = this.#context.router.missedQueues;
+    }
+    const priced = this.#admission.toPriced(message, route);
+    // Only now are the message's queues known. If there is no room for it, the sender keeps it.
+    if (transfer.refusal === null && this.#admission.staysAtSender(transfer, priced))
+      transfer = { ...transfer, refusal: 'destination' };
+
+    // Earlier messages are still on their way into a stream, and this one must not overtake them.
+    if (copier.holdsBackMessages) return false;
+    return this.#propose(transfer, priced, missedQueues);
+  }
+
+  /**
+   * Records a gap in the topic's streams for a message that is refused for its size. The sender tries that message
+   * again, but lets later messages overtake it.
+   */
+  #noteOvertaken({ destination, origin, to }: ForwardedMessage): void {
+    const { state, streams } = this.#context;
+    // Each entry of `to` is a broker, and the message's number for that broker.
+    const mine = to.find(([broker]) => broker === state.links.self.broker);
+    const isRetained = false;
+    if (mine !== undefined && this.#overtaken.add(`${destination} ${origin} ${mine[1]}`))
+      streams.noteMissed(destination, isRetained);
+  }
+
+  /** Returns the destination that the log entry gets for a topic's message; null: the message must wait. */
+  #routeTopic(message: ForwardedMessage): string | null {
+    const { router } = this.#context;
+    const { destination, timestampMs } = message;
+    // Earlier topic messages that needed no entry must enter the log first, or this stored one could overtake them.
+    if (router.isRouteUncertain(destination) || !this.unstored.logUnconfirmed()) return null;
+    // The selectors need a message in the form of a delivery. It has no id yet, so its numbers are 0.
+    const delivery = toTopicDelivery(0, 0, { stored: 0, destination, timestampMs, message });
+    const brokers = message.to.map(([broker]) => broker);
+    return router.routeReceived(destination, delivery, brokers);
+  }
+
+  /**
+   * Proposes the entry that stores or refuses the message. `missedQueues`: the full queues that a topic's message does
+   * not reach. False: the log accepts nothing now.
+   */
+  #propose(transfer: ReceivedTransfer, priced: PricedMessage, missedQueues: readonly string[]): boolean {
+    const { options, limits, proposer, router } = this.#context;
+    const { destination } = transfer.message;
+    const route = priced.destination;
+    let { refusal } = transfer;
+    let command = receiveMessageCommand(transfer, route, this.#now());
+    // A message within its own limit can still be too large, because the command adds the message's path and the queues
+    // that get it.
+    if (command.length > options.commandBytesMax) {
+      refusal = 'message';
+      command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now());
+    }
+
+    // The proposer releases this reservation if the log does not accept the command.
+    if (refusal === null) limits.reserve(priced);
+    const position = proposer.propose([command]);
+    if (position === null) return false;
+
+    // The lanes need not know of a refusal for the command's size, because only a lack of room closes a lane.
+    this.#admission.noteProposed(transfer, priced);
+    if (refusal === 'message') this.#noteOvertaken(transfer.message);
+    if (refusal !== null) return true;
+    if (isTopic(destination)) {
+      this.unstored.noteStored(position);
+      for (const queue of missedQueues) this.#overflows.count(queue, transfer.series.broker);
+      router.reportMissed();
+    } else {
+      this.#capacity.noteArrival(destination, position);
+    }
+    return true;
+  }
+
+  /**
+   * Takes a queue's message of which the sender keeps no copy. False: the log accepts nothing now; true: it is stored
+   * or dropped.
+   */
+  enqueueUnnumbered(message: ForwardedMessage): boolean {
+    const { limits, proposer } = this.#context;
+    const { destination, timestampMs, headerBlock, body } = message;
+    const received = { destination, size: headerBlock.length + body.length };
+    const limit = limits.refusalOfReceived(received);
+    // The sender has kept no copy, so a refusal would lose the message. A full queue or host therefore takes the
+    // message all the same, and the link's credit bounds the excess.
+    const isDropped = limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full';
+    if (isDropped) return true;
+    limits.reserve(received);
+    const position = proposer.propose([enqueueCommand(destination, timestampMs, message)]);
+    if (position === null) return false;
+    this.#capacity.noteArrival(destination, position);
+    return true;
+  }
+
+  /**
+   * A dead letter whose original queue exists at only one broker, like that of a durable subscription, names that
+   * broker and queue as its `home`. Returns the message with the home as its original destination, or without the home
+   * if that is invalid.
+   */
+  #withOrigin(message: ForwardedMessage): ForwardedMessage {
+    const { destination, deadLetter, home } = message;
+    if (!home) return message;
+    const originalDestination = isNamedQueue(destination) ? originOf(this.#context.state, home) : null;
+    if (!deadLetter || originalDestination === null) return { ...message, home: null };
+    return { ...message, deadLetter: { reason: deadLetter.reason, originalDestination } };
+  }
+}

@@ -1,0 +1,46 @@
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import type { OutgoingPort } from '../../links/link-port.ts';
+import { memoryBytesMax, overheadBytes, sizeOf } from './topics/unstored-buffer.ts';
+
+/** Returns false if the log accepts nothing now, and nothing has happened. */
+type Proposal = () => boolean;
+
+/** Makes proposals in the order of the calls. They wait while the log accepts nothing. */
+export class WaitingProposals {
+  readonly #port: Pick<OutgoingPort, 'countDropped'>;
+  readonly #waiting: { readonly proposal: Proposal; readonly unstored: ForwardedMessage | null }[] = [];
+  #unstoredBytes = 0;
+
+  constructor(port: Pick<OutgoingPort, 'countDropped'>) {
+    this.#port = port;
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0;
+  }
+
+  /**
+   * Makes the proposal now, or after those that wait. `unstored` is set if the proposal passes on a non-stored message
+   * from a link. No window limits such messages, so one is dropped if too many bytes of them wait already.
+   */
+  add(proposal: Proposal, unstored: ForwardedMessage | null = null): void {
+    if (this.isEmpty && proposal()) return;
+    if (unstored !== null && this.#unstoredBytes > memoryBytesMax)
+      return this.#port.countDropped(unstored, 'link-full');
+    this.#waiting.push({ proposal, unstored });
+    this.#unstoredBytes += memoryOf(unstored);
+  }
+
+  retry(): void {
+    while (this.#waiting[0]?.proposal() === true) this.#unstoredBytes -= memoryOf(this.#waiting.shift()!.unstored);
+  }
+
+  close(): void {
+    for (const { unstored } of this.#waiting.splice(0))
+      if (unstored !== null) this.#port.countDropped(unstored, 'link-down');
+  }
+}
+
+function memoryOf(unstored: ForwardedMessage | null): number {
+  return unstored === null ? 0 : sizeOf(unstored) + overheadBytes;
+}

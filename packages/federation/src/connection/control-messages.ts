@@ -1,0 +1,272 @@
+import type {
+  BrokerAnnouncement,
+  BrokerDemand,
+  DemandAnnouncement,
+  DemandRoute,
+  ExclusiveClaim,
+  FormerClaims,
+  LinkExit,
+  LinkFilterOptions,
+  LinkMessage,
+  RefusedNumber,
+  SeriesId,
+  SeriesProgress,
+  SharedRefusal,
+} from '@lockstep/core';
+
+/** Messages between two brokers other than the transferred broker messages. */
+export type ControlMessage = Exclude<LinkMessage<never>, { type: 'handOver' | 'pass' }>;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Thrown by the readers below, and always caught by `readControl`. */
+class InvalidControlText extends Error {}
+
+function check(holds: boolean): asserts holds {
+  if (!holds) throw new InvalidControlText();
+}
+
+function readObject(value: unknown): Fields {
+  check(typeof value === 'object' && value !== null);
+  return value as Fields;
+}
+
+function readString(value: unknown): string {
+  check(typeof value === 'string');
+  return value;
+}
+
+function readBoolean(value: unknown): boolean {
+  check(typeof value === 'boolean');
+  return value;
+}
+
+function readNatural(value: unknown): number {
+  check(Number.isSafeInteger(value) && (value as number) >= 0);
+  return value as number;
+}
+
+function readPositive(value: unknown): number {
+  check(readNatural(value) > 0);
+  return value as number;
+}
+
+function readArray<T>(value: unknown, read: (item: unknown) => T): readonly T[] {
+  check(Array.isArray(value));
+  return value.map(read);
+}
+
+/** Groups routes by path: a broker that wants a thousand destinations sends the path to it once. */
+function groupRoutes({ isComplete, isLastPart, brokers }: DemandAnnouncement): unknown {
+  const groupByPath = ({ broker, set, unset }: BrokerAnnouncement): unknown => {
+    const byPath = new Map<string, { path: readonly string[]; wants: unknown[] }>();
+    for (const { path, destination, want, since } of set) {
+      const key = JSON.stringify(path);
+      const group = byPath.get(key) ?? { path, wants: [] };
+      group.wants.push([destination, want, since]);
+      byPath.set(key, group);
+    }
+    return { broker, ways: [...byPath.values()], unset };
+  };
+  return { whole: isComplete, isLastPart, brokers: brokers.map(groupByPath) };
+}
+
+function readFilter(value: unknown): LinkFilterOptions {
+  const { include, exclude } = readObject(value);
+  return { include: readArray(include, readString), exclude: readArray(exclude, readString) };
+}
+
+function readExit(value: unknown): LinkExit {
+  const { peer, filter, ttl } = readObject(value);
+  return { peer: readString(peer), filter: readFilter(filter), ttl: readNatural(ttl) };
+}
+
+function readWant(value: unknown): BrokerDemand | null {
+  if (value === null) return null;
+  const { credit, durable, selectors, except, filters, links, exclusive, collects, founded } = readObject(value);
+  return {
+    credit: credit === null ? null : readNatural(credit),
+    durable: readBoolean(durable),
+    selectors: selectors === null ? null : readArray(selectors, readString),
+    ...(except === undefined ? {} : { except: readArray(except, readString) }),
+    ...(filters === undefined ? {} : { filters: readArray(filters, readFilter) }),
+    ...(links === undefined ? {} : { links: readArray(links, readExit) }),
+    ...(exclusive === undefined ? {} : { exclusive: readClaim(exclusive) }),
+    ...(collects === true ? { collects } : {}),
+    ...(founded === undefined ? {} : { founded: readNatural(founded) }),
+  };
+}
+
+function readClaim(value: unknown): ExclusiveClaim {
+  const { priority, sinceMs } = readObject(value);
+  check(Number.isSafeInteger(priority));
+  return { priority: priority as number, sinceMs: readNatural(sinceMs) };
+}
+
+function readFormerClaims(value: unknown): FormerClaims {
+  const { broker, queues } = readObject(value);
+  const readQueue = (one: unknown): FormerClaims['queues'][number] => {
+    const [queue, claim] = readArray(one, (item) => item);
+    return [readString(queue), readClaim(claim)];
+  };
+  return { broker: readString(broker), queues: readArray(queues, readQueue) };
+}
+
+function readRoutes(value: unknown): readonly DemandRoute[] {
+  const { path: pathValue, wants } = readObject(value);
+  const path = readArray(pathValue, readString);
+  check(path.length > 0);
+  return readArray(wants, (one) => {
+    const [destination, want, since] = readArray(one, (item) => item);
+    const [incarnation, mastership, change] = readArray(since, readNatural);
+    return {
+      destination: readString(destination),
+      want: readWant(want),
+      since: [readNatural(incarnation), readNatural(mastership), readNatural(change)] as const,
+      path,
+    };
+  });
+}
+
+function readAnnouncement(value: unknown): DemandAnnouncement {
+  const { whole, isLastPart, brokers } = readObject(value);
+  return {
+    isComplete: readBoolean(whole),
+    ...(isLastPart === true ? { isLastPart } : {}),
+    brokers: readArray(brokers, (one) => {
+      const { broker, ways: routes, unset } = readObject(one);
+      return {
+        broker: readString(broker),
+        set: readArray(routes, readRoutes).flat(),
+        unset: readArray(unset, readString),
+      };
+    }),
+  };
+}
+
+function readSeries(value: unknown): SeriesId {
+  const { broker, link, incarnation, opened } = readObject(value);
+  return {
+    broker: readString(broker),
+    link: readString(link),
+    incarnation: readNatural(incarnation),
+    opened: readNatural(opened),
+  };
+}
+
+function readRefused(value: unknown): readonly RefusedNumber[] {
+  return readArray(value, (one) => {
+    const { number, reason } = readObject(one);
+    check(reason === 'gone' || reason === 'message' || reason === 'destination');
+    return { number: readNatural(number), reason };
+  });
+}
+
+function readSharedRefusal(value: unknown): SharedRefusal {
+  const { topics, numbers } = readObject(value);
+  return { topics: readArray(topics, readString), numbers: readArray(numbers, readNatural) };
+}
+
+function readProgress(value: unknown): SeriesProgress {
+  const { id, received, ended, refused } = readObject(value);
+  return {
+    id: readSeries(id),
+    received: readNatural(received),
+    ended: readBoolean(ended),
+    refused: readRefused(refused),
+  };
+}
+
+function readLimit(value: unknown): readonly [creditKey: string, limit: number] {
+  const [creditKey, limit] = readArray(value, (item) => item);
+  return [readString(creditKey), limit === null ? Infinity : readNatural(limit)];
+}
+
+/** As JSON. An unlimited grant is null there. */
+export function writeControl(message: ControlMessage): string {
+  return JSON.stringify(withWireNames(message));
+}
+
+/**
+ * The abilities that every hello states. Brokers of 0.9.0 and 0.10.0 read them, and the hello of an older broker lacks
+ * at least one.
+ */
+const abilities = {
+  locates: true,
+  closesAccounts: true,
+  takesParts: true,
+  knowsCollectors: true,
+  holdsLanes: true,
+  sharesLanes: true,
+};
+
+/** Released brokers know some messages and fields by other names than the code. */
+function withWireNames(message: ControlMessage): unknown {
+  if (message.type === 'demand') return { type: 'demand', advert: groupRoutes(message.announcement) };
+  if (message.type === 'progress') return { ...message, type: 'begun' };
+  if (message.type === 'closeCredit') return { type: 'closeAccounts', accounts: message.creditKeys };
+  return message.type === 'hello' ? { ...message, ...abilities } : message;
+}
+
+/** Reads what `writeControl` wrote. Returns null for any other text. */
+export function readControl(text: string): ControlMessage | null {
+  try {
+    return readMessage(readObject(JSON.parse(text)));
+  } catch (error) {
+    if (error instanceof InvalidControlText || error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+function readMessage(fields: Fields): ControlMessage | null {
+  const { type, networkTtl, bytesPerSecondMax, messageBytesMax } = fields;
+  switch (type) {
+    case 'hello':
+      return {
+        type,
+        broker: readString(fields['broker']),
+        incarnation: readNatural(fields['incarnation']),
+        link: readString(fields['link']),
+        sends: readBoolean(fields['sends']),
+        takes: readBoolean(fields['takes']),
+        ...(Object.keys(abilities).every((name) => fields[name] === true) ? {} : { isTooOld: true }),
+        ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
+        ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
+        ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
+        ...(bytesPerSecondMax === undefined ? {} : { bytesPerSecondMax: readPositive(bytesPerSecondMax) }),
+        ...(messageBytesMax === undefined ? {} : { messageBytesMax: readPositive(messageBytesMax) }),
+      };
+    case 'demand':
+      return { type, announcement: readAnnouncement(fields['advert']) };
+    case 'grant':
+      return { type, limits: readArray(fields['limits'], readLimit) };
+    case 'closeAccounts':
+      return { type: 'closeCredit', creditKeys: readArray(fields['accounts'], readString) };
+    case 'begin':
+    case 'end': {
+      const { series, laterIncarnation } = fields;
+      const later = laterIncarnation === undefined ? {} : { laterIncarnation: readNatural(laterIncarnation) };
+      return { type, series: readSeries(series), ...later };
+    }
+    case 'begun':
+      return { type: 'progress', progress: readProgress(fields['progress']) };
+    case 'taken':
+      return {
+        type,
+        upTo: readNatural(fields['upTo']),
+        refused: readRefused(fields['refused']),
+        ...(fields['shared'] === undefined ? {} : { shared: readArray(fields['shared'], readSharedRefusal) }),
+      };
+    case 'ended':
+      return { type, series: readSeries(fields['series']), progress: readProgress(fields['progress']) };
+    case 'locate':
+      return { type, series: readSeries(fields['series']), number: readNatural(fields['number']) };
+    case 'located': {
+      const { id } = fields;
+      const series = readSeries(fields['series']);
+      return { type, series, number: readNatural(fields['number']), id: id === null ? null : readNatural(id) };
+    }
+    default:
+      return null;
+  }
+}
