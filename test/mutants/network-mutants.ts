@@ -5,11 +5,11 @@ const demand = 'core/build/src/master/links/demand/network-demand.js';
 const masterLinks = 'core/build/src/master/links/master-links.js';
 const commands = 'core/build/src/state/links/link-commands.js';
 const recovery = 'core/build/src/state/links/link-recovery.js';
-const port = 'core/build/src/master/links/master-link-port.js';
+const local = 'core/build/src/master/links/master-link-local.js';
 const incoming = 'core/build/src/master/links/transfers/transfer-writer.js';
 
 /** The last statement before a new master's links begin. */
-const opening = 'port.connect(context.remoteDemand, (message) => unstored.send(message));';
+const opening = 'local.connect(context.remoteDemand, (message) => unstored.send(message));';
 
 const quiet: NetworkChoices = { shape: 'line', faults: [], intervention: null };
 const failOvers: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'kill'], intervention: null };
@@ -44,7 +44,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'an empty broker passes for its former cluster',
     { shape: 'pair', outage: { limit: 'wait', event: 'empty' } },
-    after(port, 'get foundedAs() {', 'return 0;'),
+    after(local, 'get foundedAs() {', 'return 0;'),
   ),
   broken(
     'a collecting queue announces no demand',
@@ -69,7 +69,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'the record of received topic messages is lost with the master',
     { ...failOvers, intervention: 'release' },
-    after(port, 'state.links.changes = changes;', 'state.links.seen.clear();'),
+    after(local, 'state.links.changes = changes;', 'state.links.seen.clear();'),
   ),
   broken('a bound message is given to a local consumer', quiet, {
     file: commands,
@@ -89,7 +89,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'a new master releases bound messages before their series has ended',
     failOvers,
-    after(masterLinks, opening, 'for (const link of [...port.state.boundLinks()]) this.release(link);'),
+    after(masterLinks, opening, 'for (const link of [...local.state.bound.keys()]) this.release(link);'),
   ),
   broken(
     'interests are lost with the master',
@@ -97,8 +97,8 @@ export const networkMutants: readonly NetworkMutant[] = [
     after(
       masterLinks,
       opening,
-      `for (const { broker } of port.state.interests())
-        context.interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
+      `for (const { broker } of local.state.interests.groups())
+        context.interests.endAll(broker, (changes) => local.propose({ type: 'interests', changes }), () => true);`,
     ),
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {
@@ -138,7 +138,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   broken('non-persistent messages overtake those that are being bound', quiet, {
     file: masterLinks,
-    from: 'port.forwards.isBinding(name)',
+    from: 'local.forwards.isBinding(name)',
     to: 'false',
   }),
   broken(
@@ -180,7 +180,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: 'const wasReturned = false && ',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
-    file: 'core/build/src/master/links/topics/incoming-unstored.js',
+    file: 'core/build/src/master/links/topics/unstored-messages.js',
     from: 'Math.max(this.#lastStoredPosition, this.#lastInterestPosition)',
     to: 'this.#lastInterestPosition',
   }),

@@ -176,7 +176,6 @@ export { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from './links/h
 export type { LinkCommand } from './links/link-command.ts';
 export { LinkFilter, passAll } from './links/link-filter.ts';
 export type { LinkFilterOptions } from './links/link-filter.ts';
-export type { LinkOverflow, OversizedMessages, RemoteBacklog } from './links/link-port.ts';
 export type { LinkExit } from './links/network-links.ts';
 export { ReceivedNumbers } from './links/received-numbers.ts';
 export { ReceivedSeries } from './links/received-series.ts';
@@ -186,6 +185,7 @@ export type { RemoteInterest } from './links/remote-interests.ts';
 export { compareSeries, receivedSeriesKey } from './links/series-id.ts';
 export type { SeriesId } from './links/series-id.ts';
 export type { Transfer } from './links/transfer-history.ts';
+export type { RemoteBacklog } from './master/links/backlogs.ts';
 export type {
   BrokerLink,
   BrokerLinksOptions,
@@ -193,6 +193,7 @@ export type {
   FurtherLink,
   LinkRefusal,
   LostDemand,
+  OversizedMessages,
   RemoteCapacity,
 } from './master/links/broker-links.ts';
 export { exceedsWhenParsed } from './master/links/demand/demand-memory.ts';
@@ -222,6 +223,7 @@ export type { LinkAction, LinkHello, LinkMessage } from './master/links/protocol
 export { InterestSynchronizer } from './master/links/routing/interest-synchronizer.ts';
 export { MessageRouter } from './master/links/routing/message-router.ts';
 export type { EndedSubscriptions } from './master/links/routing/replaced-brokers.ts';
+export type { LinkOverflow } from './master/links/transfers/link-overflows.ts';
 export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export { parseSelector, Selector, selectorLengthMax } from './model/selector/selector.ts';
 export { readNumber } from './model/selector/numbers.ts';

@@ -13,7 +13,7 @@ t.test('the dead letters of a queue with the longest name can be consumed', asyn
 });
 
 t.test('a message from a link is refused if nobody could subscribe to its queue', async (t) => {
-  const { incoming } = new Bench().broker.master!.links!;
-  t.equal(incoming.findLimit({ destination: longest, size: 1 }), null);
-  t.match(incoming.findLimit({ destination: `${longest}q`, size: 1 }), { code: 'too-large' });
+  const { admission } = new Bench().broker.master!.links!;
+  t.equal(admission.findLimit({ destination: longest, size: 1 }), null);
+  t.match(admission.findLimit({ destination: `${longest}q`, size: 1 }), { code: 'too-large' });
 });

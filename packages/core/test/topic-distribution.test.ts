@@ -309,20 +309,20 @@ t.test('other brokers send for an absent node until its lease expires, which end
   cluster.run();
   cluster.silence('c');
   a.broker.master!.handleNodeDetached('c');
-  t.not(a.broker.master!.links!.localDemand.demandFor(topic), null);
+  t.not(a.broker.master!.links!.demand.demandFor(topic), null);
   a.broker.resign();
   cluster.lead('b', ['b', 'a']);
-  t.equal(b.broker.master!.links!.localDemand.isComplete, false, 'a new master does not know the topics of the node');
+  t.equal(b.broker.master!.links!.demand.isComplete, false, 'a new master does not know the topics of the node');
   b.broker.master!.expireLease('c', false);
   cluster.run();
-  t.equal(b.broker.master!.links!.localDemand.isComplete, true);
+  t.equal(b.broker.master!.links!.demand.isComplete, true);
   cluster.attach('c', 'b');
   t.match(cluster.received('c'), /^ERROR: .* may have missed messages: the lease of this node has expired/);
   cluster.subscribe('c', 'second');
   b.broker.master!.handleNodeDetached('c');
   b.broker.master!.expireLease('c', false);
   cluster.run();
-  t.equal(b.broker.master!.links!.localDemand.demandFor(topic), null);
+  t.equal(b.broker.master!.links!.demand.demandFor(topic), null);
 });
 
 /**

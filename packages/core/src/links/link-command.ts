@@ -43,6 +43,9 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly message: M;
     };
 
+/** A message of another broker's series, together with the result of `TransferAdmission.refusalOf` for it. */
+export type ReceivedTransfer = Extract<LinkCommand, { type: 'takeOver' }>;
+
 /** A log entry that starts an interest or (`interest` null) ends it. */
 export interface InterestChange {
   readonly destination: string;

@@ -11,7 +11,7 @@ import { UnclaimedTemporaries } from './declarations/unclaimed-temporaries.ts';
 import { DispatchRanges } from './dispatch/dispatch-ranges.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { SendLimits } from './limits/send-limits.ts';
-import { LinkPortHolder } from './links/link-port-holder.ts';
+import { LocalBrokerHolder } from './links/local-broker-holder.ts';
 import { eventsFor } from './master-events.ts';
 import { MastershipStarts } from './mastership-starts.ts';
 import { AgedIds } from './messages/aged-ids.ts';
@@ -74,7 +74,7 @@ interface NamedParts extends MasterContext {
   readonly schedules: Schedules;
   readonly scheduleCorrection: ScheduleCorrection;
   readonly timekeeping: Timekeeping;
-  readonly links: LinkPortHolder;
+  readonly links: LocalBrokerHolder;
 }
 
 export interface MasterParts extends NamedParts {
@@ -135,7 +135,7 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
 /** Ends a turn in which the master may dispatch. It follows the parts, which start consumers and remove messages. */
 export function dispatchMessages({ links, dispatcher, ranges, schedules, grants, overflow, now }: MasterParts): void {
   // The links first update the consumers that stand for other brokers.
-  links.port?.beforeDispatch();
+  links.current?.beforeDispatch();
   if (dispatcher.hasWork) {
     dispatcher.noteTime(now());
     dispatcher.dispatch();
@@ -144,7 +144,7 @@ export function dispatchMessages({ links, dispatcher, ranges, schedules, grants,
     schedules.runDueSchedules();
   }
   // The links log the messages that the dispatcher has given them.
-  links.port?.afterDispatch();
+  links.current?.afterDispatch();
   // Pulls get their empty answers only after the links have seen their demand.
   if (grants.ending.size > 0) grants.answer();
   // Full queues lose their oldest messages last, so that consumers get what they have room for.
@@ -234,7 +234,7 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
   const handler = new NodeMessageHandler(context, handled);
   const queueAdmin = new QueueAdmin(context);
   const expiry = new Expiry(context);
-  const links = new LinkPortHolder(context, () => timekeeping.steadyMs);
+  const links = new LocalBrokerHolder(context, () => timekeeping.steadyMs);
   return {
     ...context,
     inbox: new NodeInbox(context, handler, receiver),
@@ -250,7 +250,7 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
     idleBindings: new IdleBindingExpiry(context, timekeeping, expiry, queueAdmin),
     idleQueues: new IdleQueues(context, queueAdmin),
     overflow: new QueueOverflow(context),
-    aliases: new AliasForwarder(context, queueAdmin, (queue) => links.port?.dispatch.isWanted(queue) === true),
+    aliases: new AliasForwarder(context, queueAdmin, (queue) => links.current?.binder.isWanted(queue) === true),
     schedules: new Schedules(context),
     scheduleCorrection,
     timekeeping,

@@ -1,6 +1,6 @@
 import type { LogPosition, TurnBudget } from '@lockstep/kernel';
 
-import type { LinkPort } from '../links/link-port.ts';
+import type { LocalBroker } from './links/local-broker.ts';
 import type { DispatchDetails } from '../model/status.ts';
 import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import type { MastershipGap } from '../time/broker-time.ts';
@@ -90,8 +90,8 @@ export class Mastership {
     return this.#parts.starts.startPosition === null ? null : this.#parts.queueAdmin;
   }
 
-  /** The port for links to other brokers: see `LinkPortHolder.open`. */
-  get links(): LinkPort | null {
+  /** This broker as its links see it: see `LocalBrokerHolder.open`. */
+  get links(): LocalBroker | null {
     return this.#parts.links.open();
   }
 

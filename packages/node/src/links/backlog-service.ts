@@ -47,7 +47,7 @@ export class BacklogService {
     return this.#links.endedSubscriptions;
   }
 
-  /** See `IncomingPort.overflows`. Empty unless this node is the master. */
+  /** See `TransferWriter.overflows`. Empty unless this node is the master. */
   get overflows(): readonly LinkOverflow[] {
     return this.#links.overflows;
   }

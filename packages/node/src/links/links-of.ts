@@ -46,11 +46,11 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     demandBytesMax,
     logger,
     open: (networkOptions, connections) => {
-      const port = broker.master?.links ?? null;
+      const local = broker.master?.links ?? null;
       return (
-        port &&
+        local &&
         MasterLinks.open(
-          port,
+          local,
           { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals, markWithheld },
           connections,
         )
@@ -66,7 +66,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
       // A message that a repair has lost has no destination.
-      for (const { destination } of broker.master?.links?.state.bound(link)?.items() ?? [])
+      for (const { destination } of broker.master?.links?.state.seriesOf(link)?.items() ?? [])
         if (destination !== '') return hostOf(destination);
       return null;
     },
@@ -88,18 +88,18 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
 }
 
 function localStore(broker: Broker, link: string, host: string): LocalStore {
-  // `countDropped` uses the `LinkPort` from the time at which the bridge was created. When the links close, a bridge
-  // counts its dropped messages after that port has closed, and reading `master.links` would then open a new port.
-  const port = broker.master?.links;
+  // `countDropped` uses the `LocalBroker` from the time at which the bridge was created. When the links close, a bridge
+  // counts its dropped messages after that object has closed, and reading `master.links` would then open a new one.
+  const local = broker.master?.links;
   return {
     countDropped: ({ destination, to }, cause) =>
-      port?.outgoing.countDropped({ destination: inHost(host, destination), to }, cause),
-    bound: () => broker.master?.links?.state.bound(link) ?? null,
+      local?.unstored.countDropped({ destination: inHost(host, destination), to }, cause),
+    bound: () => broker.master?.links?.state.seriesOf(link) ?? null,
     countFree: (queue) => {
-      const capacity = broker.master?.links?.localDemand.capacityFor(inHost(host, queue));
+      const capacity = broker.master?.links?.capacity.capacityFor(inHost(host, queue));
       return capacity === undefined ? 0 : capacity.queueRoom - capacity.arriving;
     },
     refusalOf: (destination, size) =>
-      broker.master?.links?.incoming.findLimit({ destination: inHost(host, destination), size }) ?? null,
+      broker.master?.links?.admission.findLimit({ destination: inHost(host, destination), size }) ?? null,
   };
 }

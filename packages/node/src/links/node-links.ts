@@ -183,7 +183,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.endedSubscriptions ?? [];
   }
 
-  /** See `IncomingPort.overflows`. */
+  /** See `TransferWriter.overflows`. */
   get overflows(): readonly LinkOverflow[] {
     return this.#links?.overflows ?? [];
   }

@@ -68,7 +68,7 @@ export class TopicMessages {
     else this.#deliverOnce(published, false);
   }
 
-  /** See `IncomingPort.reportGap`. */
+  /** See `TransferWriter.reportGap`. */
   #expectGap(command: Uint8Array): void {
     const input = new ByteReader(command);
     input.skip(2);

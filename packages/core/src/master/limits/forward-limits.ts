@@ -1,6 +1,6 @@
 import { bareName, forwardQueueName, hostOf } from '@lockstep/kernel';
 
-import type { RemoteDemandSource } from '../../links/link-port.ts';
+import type { RemoteDemand } from '../links/queues/remote-demand.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import { addAmount } from '../../model/destinations/queue-amounts.ts';
 import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
@@ -70,7 +70,7 @@ interface Standstill {
  */
 export class ForwardLimits {
   /** Null: the links are not open, so no broker is connected. */
-  links: RemoteDemandSource | null = null;
+  links: RemoteDemand | null = null;
   readonly #state: ReplicatedState;
   readonly #options: BrokerOptions;
   readonly #consumers: () => QueueConsumers;

@@ -1,21 +1,33 @@
 // The messages that wait for unreachable brokers, or are bound to links that are down.
 import { forwardQueueName, hostOf } from '@lockstep/kernel';
 
-import type { LinkPort, RemoteBacklog } from '../../links/link-port.ts';
 import type { InterestGroup } from '../../links/remote-interests.ts';
 import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
 import type { NetworkDemand } from './demand/network-demand.ts';
+import type { LocalBroker } from './local-broker.ts';
 import type { MessageRouter } from './routing/message-router.ts';
 import { forwardQueueIn } from './routing/replaced-brokers.ts';
+
+/** What this broker keeps for another one: messages of topics, and replies to temporary destinations. */
+export interface RemoteBacklog {
+  readonly broker: string;
+  /** The number of topics and patterns whose messages are kept however long the broker is away. */
+  readonly durableSubscriptions: number;
+  /** The messages in the broker's forward queues. Those that are bound to a link do not count. */
+  readonly messages: number;
+  readonly bytes: number;
+  /** An unrelated cluster is connected in the broker's place, and does not get these messages. */
+  readonly isReplaced?: boolean;
+}
 
 /**
  * Lists the backlog of each broker that is away. A broker is away in a virtual host if no route of that host leads to
  * it, or if an unrelated cluster has connected there under its id.
  */
-export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly RemoteBacklog[] {
+export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonly RemoteBacklog[] {
   const found = new Map<string, RemoteBacklog>();
   const isAway = ({ broker, host }: { broker: string; host: string }): boolean =>
-    !demand.isReached(host, broker) || port.forwards.kept.has(forwardQueueIn(host, broker));
+    !demand.isReached(host, broker) || local.forwards.kept.has(forwardQueueIn(host, broker));
   const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
     const isReached = demand.isReached(host, broker);
     const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
@@ -23,9 +35,9 @@ export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly Re
     const amounts = { durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes };
     found.set(broker, { ...sum, ...amounts, ...(isReached && { isReplaced: true }) });
   };
-  for (const { broker, host, messages, bytes } of port.forwards.queues().filter(isAway))
+  for (const { broker, host, messages, bytes } of local.forwards.queues().filter(isAway))
     add(broker, host, 0, messages, bytes);
-  for (const group of port.state.interests().filter(isAway)) {
+  for (const group of local.state.interests.groups().filter(isAway)) {
     const subscriptions = countDurable(group);
     if (subscriptions > 0) add(group.broker, group.host, subscriptions, 0, 0);
   }
@@ -39,10 +51,11 @@ export function countDurable({ byDestination }: InterestGroup): number {
 }
 
 /** Returns the topic copies that are bound to the link, and have not taken another route. */
-function* reroutableCopies(port: LinkPort, link: string): Iterable<NonNullable<BoundCopy['forward']>> {
-  const series = port.state.bound(link);
-  if (series === null) return;
-  for (let number = Math.max(series.settled, port.state.reroutedUpTo(link)) + 1; number <= series.last; number++) {
+function* reroutableCopies(local: LocalBroker, link: string): Iterable<NonNullable<BoundCopy['forward']>> {
+  const bound = local.state.bound.get(link);
+  if (bound === undefined) return;
+  const { series, reroutedUpTo } = bound;
+  for (let number = Math.max(series.settled, reroutedUpTo) + 1; number <= series.last; number++) {
     const { forward } = series.at(number)!;
     if (forward !== null) yield forward;
   }
@@ -60,12 +73,12 @@ const addresseesBySeries = new WeakMap<object, Addressees>();
  * False if no broker that the link's copies are for has a route. That is the usual case for a branch that is away, and
  * the answer then takes no look at the thousands of copies that its link may hold.
  */
-function reachesAddressee(port: LinkPort, demand: NetworkDemand, link: string): boolean {
-  const series = port.state.bound(link);
+function reachesAddressee(local: LocalBroker, demand: NetworkDemand, link: string): boolean {
+  const series = local.state.seriesOf(link);
   if (series === null) return false;
   if (addresseesBySeries.get(series)?.last !== series.last) {
     const hostsByBroker = new Map<string, string>();
-    for (const { topic, to } of reroutableCopies(port, link))
+    for (const { topic, to } of reroutableCopies(local, link))
       for (const [broker] of to) hostsByBroker.set(broker, hostOf(topic));
     addresseesBySeries.set(series, { last: series.last, hostsByBroker });
   }
@@ -75,11 +88,11 @@ function reachesAddressee(port: LinkPort, demand: NetworkDemand, link: string): 
 }
 
 /** See `LinkStore.canReroute`. Each turn asks this for each link that is down. */
-export function canReroute(port: LinkPort, demand: NetworkDemand, router: MessageRouter, link: string): boolean {
-  if (!reachesAddressee(port, demand, link)) return false;
-  const nowMs = port.now();
+export function canReroute(local: LocalBroker, demand: NetworkDemand, router: MessageRouter, link: string): boolean {
+  if (!reachesAddressee(local, demand, link)) return false;
+  const nowMs = local.now();
   const checked = new Set<string>();
-  for (const { topic: destination, path, size: bytes, to } of reroutableCopies(port, link))
+  for (const { topic: destination, path, size: bytes, to } of reroutableCopies(local, link))
     for (const [broker] of to) {
       if (checked.has(`${destination} ${broker}`)) continue;
       checked.add(`${destination} ${broker}`);
@@ -91,20 +104,21 @@ export function canReroute(port: LinkPort, demand: NetworkDemand, router: Messag
 
 /** Purges the broker's forward queues in some virtual hosts, with the messages that are in flight to them. */
 export function purgeBacklog(
-  port: LinkPort,
+  local: LocalBroker,
   broker: string,
   hasHost: (host: string) => boolean,
   isOpen: (link: string) => boolean,
 ): void {
   const queues = new Set<string>();
-  for (const one of port.state.interests()) if (one.broker === broker) queues.add(forwardQueueIn(one.host, broker));
-  for (const one of port.forwards.queues()) if (one.broker === broker) queues.add(one.name);
+  for (const one of local.state.interests.groups())
+    if (one.broker === broker) queues.add(forwardQueueIn(one.host, broker));
+  for (const one of local.forwards.queues()) if (one.broker === broker) queues.add(one.name);
   // The copies on links that are down return to the queues. Rerouting also leaves them bound to their links, until
   // `release` deletes them.
-  for (const link of [...port.state.boundLinks()].filter((one) => !isOpen(one))) {
-    const copy = [...reroutableCopies(port, link)].find(({ to }) => to.some(([one]) => one === broker));
-    if (copy !== undefined && port.propose({ type: 'reroute', series: port.state.bound(link)!.id }))
+  for (const link of [...local.state.bound.keys()].filter((one) => !isOpen(one))) {
+    const copy = [...reroutableCopies(local, link)].find(({ to }) => to.some(([one]) => one === broker));
+    if (copy !== undefined && local.propose({ type: 'reroute', series: local.state.seriesOf(link)!.id }))
       queues.add(forwardQueueName(copy.topic, broker));
   }
-  for (const queue of queues) if (hasHost(hostOf(queue))) port.forwards.purge(queue);
+  for (const queue of queues) if (hasHost(hostOf(queue))) local.forwards.purge(queue);
 }

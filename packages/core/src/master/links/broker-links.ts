@@ -9,16 +9,16 @@ import type { ReplayDelay } from './routing/message-router.ts';
 /*
  * All links of a logical broker, as their caller on the master's node uses them. The caller only makes connections:
  *
- *   const port = broker.master?.links;        // core's side; null unless this node is a master that can write
+ *   const local = broker.master?.links;        // null unless this node is a master that can write
  *   // Until it succeeds, once per mastership:
- *   const links = MasterLinks.open(port, options, host);
+ *   const links = MasterLinks.open(local, options, host);
  *   // For each configured link, also while running; and for each broker that connects, before `connected`:
  *   links.add({ name: 'north', connects: true, … });
  *   links.add({ name: 'remote-broker/south', connects: false, … });
  *   links.notify('north', { type: 'connected' });   // and `received`, `disconnected`, `pause`, `resume`
  *   // In each turn of the event loop, and when `links.nextTurnInMs` has passed:
  *   broker.flush(…); links.processTurn();
- *   // At the end of the mastership, or to open new links with a new port; the caller closes the connections:
+ *   // At the end of the mastership, or to open new links with a new `LocalBroker`; the caller closes the connections:
  *   links.close();
  *
  * A link's name is unique in its broker and survives a fail-over, since messages are bound to it. A link that another
@@ -108,6 +108,15 @@ export interface LinkRefusal extends RefusedLane {
 export interface FurtherLink {
   readonly from: string;
   readonly to: string;
+}
+
+/** The messages of a topic or queue that are too large to reach a broker. */
+export interface OversizedMessages {
+  readonly destination: string;
+  readonly broker: string;
+  readonly messages: number;
+  /** The size of the largest of these messages, with its headers. */
+  readonly bytesMax: number;
 }
 
 /** Another broker that had demand for a queue. */

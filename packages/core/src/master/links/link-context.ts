@@ -1,11 +1,11 @@
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
-import type { LinkPort } from '../../links/link-port.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { BrokerLink, MasterLinksOptions } from './broker-links.ts';
 import { CreditWatch } from './demand/credit-watch.ts';
 import { NetworkDemand } from './demand/network-demand.ts';
+import type { LocalBroker } from './local-broker.ts';
 import type { Link } from './protocol/link.ts';
-import { RemoteDemandPort } from './queues/remote-demand.ts';
+import { RemoteDemand } from './queues/remote-demand.ts';
 import { isCutOff } from './routing/announced-links.ts';
 import { InterestSynchronizer } from './routing/interest-synchronizer.ts';
 import { MessageRouter } from './routing/message-router.ts';
@@ -15,7 +15,7 @@ import { WaitingProposals } from './waiting-proposals.ts';
 
 /** What the parts of `MasterLinks` share. It is in the master's memory only, and the next master builds it anew. */
 export interface LinkContext {
-  readonly port: LinkPort;
+  readonly local: LocalBroker;
   readonly self: LinkedBroker;
   readonly options: MasterLinksOptions;
 
@@ -33,7 +33,7 @@ export interface LinkContext {
   /** Chooses the link for a message. */
   readonly router: MessageRouter;
   /** Answers the dispatcher's questions about demand and credit. */
-  readonly remoteDemand: RemoteDemandPort;
+  readonly remoteDemand: RemoteDemand;
   /** Knows for which queues a link may have to grant credit. */
   readonly creditWatch: CreditWatch;
   /** Keeps what the links propose in order while the log accepts nothing. */
@@ -57,28 +57,28 @@ function isAnnouncing(
   return learning.some(({ name, peer }) => peer === broker || leading.has(name));
 }
 
-export function createLinkContext(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions): LinkContext {
+export function createLinkContext(local: LocalBroker, self: LinkedBroker, options: MasterLinksOptions): LinkContext {
   const { networkTtl, replayDelay, holdMs } = options;
   const links = new Map<string, Link<ForwardedMessage>>();
   const linkOptions = new Map<string, BrokerLink>();
-  const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl, founded: port.foundedAs });
-  const router = new MessageRouter(demand, links, replayDelay, port.forwards.routes);
-  const remoteDemand = new RemoteDemandPort({
+  const demand = new NetworkDemand({ ...self, mastership: local.startPosition, networkTtl, founded: local.foundedAs });
+  const router = new MessageRouter(demand, links, replayDelay, local.forwards.routes);
+  const remoteDemand = new RemoteDemand({
     demand,
     router,
     links,
     prefersLocal: (link) => linkOptions.get(link)!.preferLocal,
-    isDeclared: (queue) => port.localDemand.isDeclared(queue),
-    now: () => port.now(),
+    isDeclared: (queue) => local.demand.isDeclared(queue),
+    now: () => local.now(),
   });
-  const interests = new InterestSynchronizer(demand, port.state.interests(), holdMs, port.now(), {
-    hasFilters: (host) => port.forwards.routes.hasFilters(host),
-    isCutOff: (interest) => isCutOff(port.forwards, demand, interest),
-    isKept: (interest) => isKeptInterest(port.forwards, interest),
+  const interests = new InterestSynchronizer(demand, local.state.interests.groups(), holdMs, local.now(), {
+    hasFilters: (host) => local.forwards.routes.hasFilters(host),
+    isCutOff: (interest) => isCutOff(local.forwards, demand, interest),
+    isKept: (interest) => isKeptInterest(local.forwards, interest),
     isAnnouncing: (broker, host) => isAnnouncing(links.values(), demand, broker, host),
   });
   return {
-    port,
+    local,
     self,
     options,
     links,
@@ -86,11 +86,11 @@ export function createLinkContext(port: LinkPort, self: LinkedBroker, options: M
     outboxes: new Map(),
     demand,
     interests,
-    replaced: new ReplacedBrokers(port.forwards, demand, interests),
+    replaced: new ReplacedBrokers(local.forwards, demand, interests),
     router,
     remoteDemand,
-    creditWatch: new CreditWatch(port, demand, router, remoteDemand),
-    proposals: new WaitingProposals(port.outgoing),
+    creditWatch: new CreditWatch(local.capacity, demand, router, remoteDemand),
+    proposals: new WaitingProposals(local.unstored),
     releasedSeries: new WeakSet(),
   };
 }

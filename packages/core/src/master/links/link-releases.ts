@@ -29,23 +29,23 @@ export class LinkReleases {
 
   /** Releases the links that this broker no longer has in its settings, unless that could cost or repeat a message. */
   releaseRemoved(): void {
-    const { port, links } = this.#context;
-    if (port.now() < this.nextCheckMs) return;
-    const removed = port.forwards.routes.own.filter(({ name }) => !isIncomingLink(name) && !links.has(name));
+    const { local, links } = this.#context;
+    if (local.now() < this.nextCheckMs) return;
+    const removed = local.forwards.routes.own.filter(({ name }) => !isIncomingLink(name) && !links.has(name));
     for (const route of removed) {
-      if (!isStillNeeded(port, route)) this.release(route.name);
+      if (!isStillNeeded(local, route)) this.release(route.name);
     }
-    this.nextCheckMs = removed.length === 0 ? Infinity : port.now() + removedCheckMs;
+    this.nextCheckMs = removed.length === 0 ? Infinity : local.now() + removedCheckMs;
   }
 
   /** False: the log accepts no proposals now, and nothing has happened. */
   release(link: string): boolean {
-    const { port, interests, releasedSeries } = this.#context;
-    const series = port.state.bound(link);
+    const { local, interests, releasedSeries } = this.#context;
+    const series = local.state.seriesOf(link);
     if (series !== null) {
       // Without an answer from the receiver, each message that it has not confirmed returns, marked as doubtful.
       const { id, settled } = series;
-      const isProposed = port.propose({
+      const isProposed = local.propose({
         type: 'endSeries',
         series: id,
         received: settled,
@@ -58,7 +58,7 @@ export class LinkReleases {
 
     // An entry without exits deletes the link from `NetworkLinks`.
     if (!this.#staysKnown(link, series !== null))
-      port.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
+      local.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#exchange.announceLinks();
     // The link may have been the last way that admitted an interest.
     interests.recheck();
@@ -68,12 +68,12 @@ export class LinkReleases {
   }
 
   #staysKnown(link: string, hadSeries: boolean): boolean {
-    const { port, links } = this.#context;
+    const { local, links } = this.#context;
     // A link of this broker stays in `NetworkLinks` as long as the settings have it.
     if (!isIncomingLink(link)) return links.has(link);
     // The link of another broker may return, and be the only way around a filter. If it can be such a way, an
     // operator's first release only ends its series, and a second release deletes it from `NetworkLinks`.
-    return hadSeries && affectsFilters(port, link);
+    return hadSeries && affectsFilters(local, link);
   }
 
   /**
@@ -81,10 +81,10 @@ export class LinkReleases {
    * still has the link, it opens new series when it connects.
    */
   #endReceivedSeries(link: string): void {
-    const { port, links } = this.#context;
+    const { local, links } = this.#context;
     const isKnown = (name: string): boolean => links.has(name);
-    for (const { id, ended } of port.state.receivedSeries()) {
-      if (!ended && linkOfReceived(port, id, isKnown) === link) port.propose({ type: 'endReceived', series: id });
+    for (const { id, ended } of local.state.receivedProgress()) {
+      if (!ended && linkOfReceived(local, id, isKnown) === link) local.propose({ type: 'endReceived', series: id });
     }
   }
 }

@@ -35,13 +35,13 @@ export class LinkRunner {
 
   /** No link of that name may exist. */
   add(added: BrokerLink): void {
-    const { port, self, options, demand, links, linkOptions, outboxes } = this.#context;
+    const { local, self, options, demand, links, linkOptions, outboxes } = this.#context;
     const { name } = added;
     linkOptions.set(name, added);
-    outboxes.set(name, new LinkOutbox(added, port, demand, this.#connections));
+    outboxes.set(name, new LinkOutbox(added, local, demand, this.#connections));
     const store = this.#createStore(name);
-    const complete = { ...added, self, checksInvariants: port.checksInvariants };
-    links.set(name, new Link(complete, demand, store, options.random, port.now()));
+    const complete = { ...added, self, checksInvariants: local.checksInvariants };
+    links.set(name, new Link(complete, demand, store, options.random, local.now()));
   }
 
   /** Closes the link's connection with the reason, and forgets the link. */
@@ -56,13 +56,13 @@ export class LinkRunner {
 
   /** Gives the link one input, and performs the actions that result. */
   step(name: string, input: LinkInput<ForwardedMessage>): void {
-    const { port, links, outboxes, creditWatch } = this.#context;
+    const { local, links, outboxes, creditWatch } = this.#context;
     // What waits in the outbox was meant for the previous connection.
     if (input.type === 'connected' || input.type === 'disconnected') outboxes.get(name)!.clear();
     const link = links.get(name)!;
     const actions: LinkAction<ForwardedMessage>[] = [];
     const { state, peer } = link;
-    link.step(input, port.now(), actions);
+    link.step(input, local.now(), actions);
     if ((state === 'open') !== (link.state === 'open'))
       this.#outages.update(state === 'open' ? peer : link.peer, link.filter.host);
     if (link.state !== 'open') creditWatch.close(name);
@@ -82,7 +82,7 @@ export class LinkRunner {
   }
 
   #perform(name: string, action: LinkAction<ForwardedMessage>): void {
-    const { port, outboxes, proposals } = this.#context;
+    const { local, outboxes, proposals } = this.#context;
     switch (action.type) {
       case 'connect':
         this.#connections.connect(name);
@@ -101,9 +101,9 @@ export class LinkRunner {
         if (command.type === 'takeOver') {
           const message = this.#withinFilter(name, command.message);
           const transfer = message === command.message ? command : { ...command, message };
-          proposals.add(() => port.incoming.receiveMessage(transfer));
+          proposals.add(() => local.writer.receiveMessage(transfer));
         } else {
-          proposals.add(() => port.propose(command));
+          proposals.add(() => local.propose(command));
         }
         break;
       }
@@ -133,23 +133,23 @@ export class LinkRunner {
    */
   #renewIncarnation(name: string, known: number): void {
     if (this.hasRenewedIncarnation) return;
-    const { port, options } = this.#context;
-    this.hasRenewedIncarnation = options.renewals.pace(this.#hostOf(name), () => port.renewIncarnation(known));
+    const { local, options } = this.#context;
+    this.hasRenewedIncarnation = options.renewals.pace(this.#hostOf(name), () => local.renewIncarnation(known));
   }
 
   #createStore(name: string): LinkStore<ForwardedMessage> {
-    const { port, options, links, demand, interests, router, creditWatch, releasedSeries } = this.#context;
+    const { local, options, links, demand, interests, router, creditWatch, releasedSeries } = this.#context;
     return {
       bound: () => {
-        const series = port.state.bound(name);
+        const series = local.state.seriesOf(name);
         return series === null || releasedSeries.has(series) ? null : series;
       },
-      received: (key) => port.state.received(key),
+      received: (key) => local.state.received.get(key)?.progress,
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
-      ...peerStore(port, links, name, (link) => this.#hostOf(link)),
-      refusalFor: (message) => port.incoming.refusalOf(message),
+      ...peerStore(local, links, name, (link) => this.#hostOf(link)),
+      refusalFor: (message) => local.admission.refusalOf(message),
       sharedRefusals: (series, refused) =>
-        port.incoming.sharedRefusals(series, refused).map(({ topics, numbers }) => ({
+        local.admission.sharedRefusals(series, refused).map(({ topics, numbers }) => ({
           // The neighbour does not learn the names of topics that the link's filter keeps local.
           topics: topics.filter((topic) => links.get(name)!.filter.passes(topic)),
           numbers,
@@ -158,8 +158,8 @@ export class LinkRunner {
         if (all) creditWatch.open(name, this.#hostOf(name));
         return creditWatch.receiverCapacities(name, links.get(name)!.peer);
       },
-      countBinding: () => port.countBinding(name),
-      canReroute: () => canReroute(port, demand, router, name),
+      countBinding: () => local.proposer.countBinding(name),
+      canReroute: () => canReroute(local, demand, router, name),
       hasMemoryFor: (announcement) => {
         const ofRoutes = demand.measure(name, announcement);
         const ofInterests = interests.measure(name, this.#hostOf(name), announcement);

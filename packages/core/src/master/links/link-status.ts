@@ -2,13 +2,13 @@ import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lock
 
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '../../links/hosted-ids.ts';
-import type { LinkPort } from '../../links/link-port.ts';
 import type { LinkList, NetworkLinks } from '../../links/network-links.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
 import { countDurable } from './backlogs.ts';
 import type { FurtherLink, LinkRefusal, RemoteCapacity } from './broker-links.ts';
 import { isCollecting, isTaking } from './demand/demand-route.ts';
 import type { NetworkDemand } from './demand/network-demand.ts';
+import type { LocalBroker } from './local-broker.ts';
 import type { LinkDetails, LinkStore } from './protocol/link-types.ts';
 import type { Link } from './protocol/link.ts';
 import { isOtherProduct } from './protocol/messages.ts';
@@ -33,14 +33,15 @@ export function isIncomingLink(name: string): boolean {
  * Returns this broker's name for the link over which a series arrives. It applies only to links that other brokers
  * open.
  */
-export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: string) => boolean): string {
+export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link: string) => boolean): string {
   const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
-  return isKnown(hosted) || port.state.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
+  return isKnown(hosted) || local.state.seriesOf(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
 }
 
 /** The series that arrive over links that other brokers open. */
-function incomingSeries(port: LinkPort): readonly SeriesId[] {
-  return [...port.state.receivedSeries()]
+function incomingSeries(local: LocalBroker): readonly SeriesId[] {
+  return local.state
+    .receivedProgress()
     .filter(({ id, ended }) => !ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker))
     .map(({ id }) => id);
 }
@@ -49,19 +50,19 @@ function incomingSeries(port: LinkPort): readonly SeriesId[] {
  * Whether the link can be a way around a filter. It cannot if it is the only link of its virtual host, or if it leads
  * to another product.
  */
-function canBeDetour(port: LinkPort, { name, host, exits }: LinkList): boolean {
+function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boolean {
   const { peer } = exits[0]!;
   if (isOtherProduct(peer)) return false;
   return (
-    port.forwards.routes.own.some((other) => other.host === host && other.name !== name) ||
-    incomingSeries(port).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
+    local.forwards.routes.own.some((other) => other.host === host && other.name !== name) ||
+    incomingSeries(local).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
   );
 }
 
 /** Whether the link can be a way around a filter that this broker knows. */
-export function affectsFilters(port: LinkPort, link: string): boolean {
-  const route = port.forwards.routes.ofLink(link);
-  return route !== undefined && port.forwards.routes.hasFilters(route.host) && canBeDetour(port, route);
+export function affectsFilters(local: LocalBroker, link: string): boolean {
+  const route = local.forwards.routes.ofLink(link);
+  return route !== undefined && local.forwards.routes.hasFilters(route.host) && canBeDetour(local, route);
 }
 
 /**
@@ -70,14 +71,18 @@ export function affectsFilters(port: LinkPort, link: string): boolean {
  * with a narrower filter is added, messages that wait for the removed link count as stopped on every way, and are
  * dropped. And messages that the removed link's own filter stops would fill the forward queues.
  */
-export function isStillNeeded(port: LinkPort, route: LinkList): boolean {
-  if (canBeDetour(port, route) || (port.state.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
+export function isStillNeeded(local: LocalBroker, route: LinkList): boolean {
+  if (
+    canBeDetour(local, route) ||
+    (local.state.seriesOf(route.name)?.size ?? 0) > 0 ||
+    local.proposer.isSeriesChanging(route.name)
+  )
     return true;
   const isBehind = (broker: string, host: string): boolean =>
-    port.forwards.routes.allLinksTo(broker, host).includes(route.name);
+    local.forwards.routes.allLinksTo(broker, host).includes(route.name);
   return (
-    port.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
-    port.state.interests().some((group) => isBehind(group.broker, group.host) && countDurable(group) > 0)
+    local.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
+    local.state.interests.groups().some((group) => isBehind(group.broker, group.host) && countDurable(group) > 0)
   );
 }
 
@@ -87,20 +92,20 @@ export function isStillNeeded(port: LinkPort, route: LinkList): boolean {
  * if it is still in `NetworkLinks` and its virtual host has filters. `sinceMs`: when the mastership began.
  */
 export function absentLinks(
-  port: LinkPort,
+  local: LocalBroker,
   isKnown: (link: string) => boolean,
   sinceMs: number,
 ): readonly LinkDetails[] {
   const names = new Set<string>();
-  for (const name of port.state.boundLinks())
-    if (isIncomingLink(name) || (port.state.bound(name)?.size ?? 0) > 0) names.add(name);
-  for (const { name, host } of port.forwards.routes.own) if (port.forwards.routes.hasFilters(host)) names.add(name);
-  for (const id of incomingSeries(port)) names.add(linkOfReceived(port, id, isKnown));
+  for (const name of local.state.bound.keys())
+    if (isIncomingLink(name) || (local.state.seriesOf(name)?.size ?? 0) > 0) names.add(name);
+  for (const { name, host } of local.forwards.routes.own) if (local.forwards.routes.hasFilters(host)) names.add(name);
+  for (const id of incomingSeries(local)) names.add(linkOfReceived(local, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
-      const series = port.state.bound(name);
-      const route = port.forwards.routes.ofLink(name);
+      const series = local.state.seriesOf(name);
+      const route = local.forwards.routes.ofLink(name);
       const peer = series?.peer.broker ?? route?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
       return {
         name,
@@ -185,7 +190,7 @@ export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[
 
 /** The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. */
 export function peerStore(
-  port: LinkPort,
+  local: LocalBroker,
   links: Links,
   link: string,
   hostOfLink: (link: string) => string,
@@ -196,9 +201,9 @@ export function peerStore(
     receiverOf: ({ broker, incarnation }) =>
       host !== defaultHost ? { broker, incarnation, hostMark: hostMarkOf(host) } : { broker, incarnation },
     latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
-      const peer = port.state.bound(link)?.peer;
+      const peer = local.state.seriesOf(link)?.peer;
       let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
-      const group = port.state.interests().find((one) => one.broker === broker && one.host === host);
+      const group = local.state.interests.groups().find((one) => one.broker === broker && one.host === host);
       for (const { since } of group?.byDestination.values() ?? []) latest = Math.max(latest, since[0]);
       return latest;
     },

@@ -2,9 +2,9 @@ import { assert } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import type { InterestChange } from '../../links/link-command.ts';
-import type { LinkOverflow, LinkPort, OversizedMessages, RemoteBacklog } from '../../links/link-port.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import { awayBacklogs, purgeBacklog } from './backlogs.ts';
+import type { RemoteBacklog } from './backlogs.ts';
 import type {
   BrokerLink,
   ConnectionPort,
@@ -12,6 +12,7 @@ import type {
   LinkRefusal,
   LostDemand,
   MasterLinksOptions,
+  OversizedMessages,
   RemoteCapacity,
 } from './broker-links.ts';
 import { DemandExchange } from './demand/demand-exchange.ts';
@@ -20,12 +21,14 @@ import type { LinkContext } from './link-context.ts';
 import { LinkReleases } from './link-releases.ts';
 import { LinkRunner } from './link-runner.ts';
 import { absentLinks, findFurtherLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import type { LocalBroker } from './local-broker.ts';
 import type { LinkDetails, LinkInput } from './protocol/link-types.ts';
 import { forwardQueueIn } from './routing/replaced-brokers.ts';
 import type { EndedSubscriptions } from './routing/replaced-brokers.ts';
 import { ForwardReader, retryMs } from './topics/forward-reader.ts';
 import { SourceOutages } from './topics/source-outages.ts';
 import { UnstoredRouter } from './topics/unstored-router.ts';
+import type { LinkOverflow } from './transfers/link-overflows.ts';
 
 /**
  * All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. This class decides
@@ -58,24 +61,29 @@ export class MasterLinks {
   /**
    * Returns null until this broker's identity is committed, and all its nodes have reported their demand or are silent.
    */
-  static open(port: LinkPort, options: MasterLinksOptions, connections: ConnectionPort): MasterLinks | null {
-    const self = port.identify(options.broker);
-    if (self === null || !port.localDemand.isUsable) return null;
-    return new MasterLinks(port, self, options, connections);
+  static open(local: LocalBroker, options: MasterLinksOptions, connections: ConnectionPort): MasterLinks | null {
+    const self = local.identify(options.broker);
+    if (self === null || !local.demand.isUsable) return null;
+    return new MasterLinks(local, self, options, connections);
   }
 
-  private constructor(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions, connections: ConnectionPort) {
-    const context = createLinkContext(port, self, options);
+  private constructor(
+    local: LocalBroker,
+    self: LinkedBroker,
+    options: MasterLinksOptions,
+    connections: ConnectionPort,
+  ) {
+    const context = createLinkContext(local, self, options);
     const unstored = new UnstoredRouter(context);
     this.#context = context;
-    this.#startedMs = port.now();
+    this.#startedMs = local.now();
     this.#outages = new SourceOutages(context);
     this.#runner = new LinkRunner(context, connections, unstored, this.#outages);
     this.#forwards = new ForwardReader(context);
     this.#exchange = new DemandExchange(context, this.#forwards, this.#outages);
     this.#releases = new LinkReleases(context, this.#exchange);
     this.#exchange.start();
-    port.connect(context.remoteDemand, (message) => unstored.send(message));
+    local.connect(context.remoteDemand, (message) => unstored.send(message));
   }
 
   /** Adds a link, or replaces one that has new options. */
@@ -111,7 +119,7 @@ export class MasterLinks {
 
   /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
   processTurn(): void {
-    const { port, links, outboxes, interests, proposals, creditWatch } = this.#context;
+    const { local, links, outboxes, interests, proposals, creditWatch } = this.#context;
     this.#exchange.isFlushDue = false;
 
     // What the log did not accept in earlier turns goes before all new proposals.
@@ -120,7 +128,7 @@ export class MasterLinks {
 
     // The links learn what local clients want and can take, so that their ticks announce it and grant credit.
     this.#exchange.updateLocalDemand();
-    for (const queue of port.localDemand.takeChangedCapacity()) creditWatch.markCapacity(queue);
+    for (const queue of local.capacity.takeChangedCapacity()) creditWatch.markCapacity(queue);
     for (const name of [...links.keys()]) this.#runner.step(name, { type: 'tick' });
 
     // A tick can close a link, which removes the routes over it.
@@ -137,11 +145,11 @@ export class MasterLinks {
       if (outbox.awaitsAnnouncement) this.#runner.step(name, { type: 'announce' });
       this.#runner.sendPending(name);
     }
-    if (port.checksInvariants) this.#checkInvariants();
+    if (local.checksInvariants) this.#checkInvariants();
   }
 
   #forwardTopics(): void {
-    const { port, links, outboxes } = this.#context;
+    const { local, links, outboxes } = this.#context;
     this.#forwards.beginTurn();
     for (const [name, link] of links) {
       const outbox = outboxes.get(name)!;
@@ -149,7 +157,7 @@ export class MasterLinks {
       // stored messages must therefore keep that order too.
       const firstWaitingPosition = this.#forwards.read(link, outbox.hasUnstored);
       // Stored messages that are being bound are not in the outbox yet, and the non-stored ones must not overtake them.
-      if (port.forwards.isBinding(name)) continue;
+      if (local.forwards.isBinding(name)) continue;
       outbox.releaseUnstored(firstWaitingPosition);
     }
   }
@@ -163,12 +171,12 @@ export class MasterLinks {
 
   /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
   get nextTurnInMs(): number {
-    const { port, links, demand, interests, proposals } = this.#context;
+    const { local, links, demand, interests, proposals } = this.#context;
     if (this.#exchange.isFlushDue || demand.hasMoreChanges || !interests.hasCopiedAll) return 0;
     if (!proposals.isEmpty) return retryMs;
     let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
     for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);
-    return Math.max(0, nextMs - port.now());
+    return Math.max(0, nextMs - local.now());
   }
 
   /** The broker takes a new incarnation. The caller closes these links and their connections, and opens new ones. */
@@ -177,35 +185,35 @@ export class MasterLinks {
   }
 
   close(): void {
-    const { port, outboxes, proposals } = this.#context;
+    const { local, outboxes, proposals } = this.#context;
     for (const outbox of outboxes.values()) outbox.clear();
     proposals.close();
-    port.close();
+    local.close();
   }
 
   // What operators see.
 
   get details(): readonly LinkDetails[] {
-    const { port, links } = this.#context;
-    const absent = absentLinks(port, (name) => links.has(name), this.#startedMs);
+    const { local, links } = this.#context;
+    const absent = absentLinks(local, (name) => links.has(name), this.#startedMs);
     const added = [...links.values()].map(({ details }) => details);
     return [...added, ...absent];
   }
 
   /** Other brokers with demand for that queue. */
   remoteDemand(queue: string): readonly RemoteCapacity[] {
-    const { port, links, demand } = this.#context;
-    return remoteCapacityFor(queue, port.localDemand.isDeclared(queue), demand, links, port.now());
+    const { local, links, demand } = this.#context;
+    return remoteCapacityFor(queue, local.demand.isDeclared(queue), demand, links, local.now());
   }
 
   /** Messages that wait here because a linked broker refuses them. */
   get refusals(): readonly LinkRefusal[] {
-    const { port, links } = this.#context;
-    return linkRefusals(links, port.now());
+    const { local, links } = this.#context;
+    return linkRefusals(links, local.now());
   }
 
   get oversized(): readonly OversizedMessages[] {
-    return [...this.#forwards.oversized.list(), ...this.#context.port.dispatch.listOversized()];
+    return [...this.#forwards.oversized.list(), ...this.#context.local.binder.listOversized()];
   }
 
   /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */
@@ -216,23 +224,23 @@ export class MasterLinks {
 
   /** What this broker keeps for others that can't be reached. */
   get awayBacklogs(): readonly RemoteBacklog[] {
-    const { port, demand } = this.#context;
-    return awayBacklogs(port, demand);
+    const { local, demand } = this.#context;
+    return awayBacklogs(local, demand);
   }
 
   get endedSubscriptions(): readonly EndedSubscriptions[] {
-    const { port, replaced } = this.#context;
-    return replaced.listEnded(port.now());
+    const { local, replaced } = this.#context;
+    return replaced.listEnded(local.now());
   }
 
-  /** See `IncomingPort.overflows`. */
+  /** See `TransferWriter.overflows`. */
   get overflows(): readonly LinkOverflow[] {
-    return this.#context.port.incoming.overflows;
+    return this.#context.local.writer.overflows;
   }
 
   /** See `findFurtherLinks`. */
   get furtherLinks(): ReadonlyMap<string, readonly FurtherLink[]> {
-    return findFurtherLinks(this.#context.port.forwards.routes);
+    return findFurtherLinks(this.#context.local.forwards.routes);
   }
 
   // What operators command.
@@ -242,16 +250,16 @@ export class MasterLinks {
    * begin anew. Returns false if the log accepts no such proposals now.
    */
   discardBacklog(broker: string): boolean {
-    const { port, links, demand, interests, replaced, proposals } = this.#context;
+    const { local, links, demand, interests, replaced, proposals } = this.#context;
     // Changes of interests take effect in the order of their proposals.
-    if (!proposals.isEmpty || !port.forwards.mayRemove) return false;
+    if (!proposals.isEmpty || !local.forwards.mayRemove) return false;
     const reachedHosts = demand.reachedIn(broker);
     const isAwayIn = (host: string): boolean => !reachedHosts.has(host);
-    const isLostIn = (host: string): boolean => isAwayIn(host) || port.forwards.kept.has(forwardQueueIn(host, broker));
+    const isLostIn = (host: string): boolean => isAwayIn(host) || local.forwards.kept.has(forwardQueueIn(host, broker));
     const hasEnded = interests.endAll(broker, (changes) => this.#proposeInterests(changes), isLostIn);
     if (!hasEnded) return false;
     const isOpen = (link: string): boolean => links.get(link)?.state === 'open';
-    purgeBacklog(port, broker, isAwayIn, isOpen);
+    purgeBacklog(local, broker, isAwayIn, isOpen);
     for (const host of reachedHosts) replaced.discard(forwardQueueIn(host, broker));
     return true;
   }
@@ -281,7 +289,7 @@ export class MasterLinks {
   }
 
   #proposeInterests(changes: readonly InterestChange[]): boolean {
-    return this.#context.port.propose({ type: 'interests', changes });
+    return this.#context.local.propose({ type: 'interests', changes });
   }
 
   /**

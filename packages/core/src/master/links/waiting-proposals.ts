@@ -1,18 +1,18 @@
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
-import type { OutgoingPort } from '../../links/link-port.ts';
 import { memoryBytesMax, overheadBytes, sizeOf } from './topics/unstored-buffer.ts';
+import type { UnstoredMessages } from './topics/unstored-messages.ts';
 
 /** Returns false if the log accepts nothing now, and nothing has happened. */
 type Proposal = () => boolean;
 
 /** Makes proposals in the order of the calls. They wait while the log accepts nothing. */
 export class WaitingProposals {
-  readonly #port: Pick<OutgoingPort, 'countDropped'>;
+  readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
   readonly #waiting: { readonly proposal: Proposal; readonly unstored: ForwardedMessage | null }[] = [];
   #unstoredBytes = 0;
 
-  constructor(port: Pick<OutgoingPort, 'countDropped'>) {
-    this.#port = port;
+  constructor(drops: Pick<UnstoredMessages, 'countDropped'>) {
+    this.#drops = drops;
   }
 
   get isEmpty(): boolean {
@@ -26,7 +26,7 @@ export class WaitingProposals {
   add(proposal: Proposal, unstored: ForwardedMessage | null = null): void {
     if (this.isEmpty && proposal()) return;
     if (unstored !== null && this.#unstoredBytes > memoryBytesMax)
-      return this.#port.countDropped(unstored, 'link-full');
+      return this.#drops.countDropped(unstored, 'link-full');
     this.#waiting.push({ proposal, unstored });
     this.#unstoredBytes += memoryOf(unstored);
   }
@@ -37,7 +37,7 @@ export class WaitingProposals {
 
   close(): void {
     for (const { unstored } of this.#waiting.splice(0))
-      if (unstored !== null) this.#port.countDropped(unstored, 'link-down');
+      if (unstored !== null) this.#drops.countDropped(unstored, 'link-down');
   }
 }
 

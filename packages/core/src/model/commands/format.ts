@@ -65,7 +65,7 @@ export const commandType = {
   idHashing: 190,
   /** A time and an age: see `HashedIds.forgetOld`. Needs feature level 11. */
   forgetHashedIds: 191,
-  /** A virtual host and a time: see `IncomingPort.reportGap`. It changes no state. Needs feature level 11. */
+  /** A virtual host and a time: see `TransferWriter.reportGap`. It changes no state. Needs feature level 11. */
   linkGap: 192,
   /** Like `transactionEnd`, after a manager's order for a branch. Only in a sequence. Needs feature level 11. */
   branchEnd: 200,

@@ -15,7 +15,7 @@ import type { BoundSeries } from '../../links/bound-series.ts';
 import { idInHost, isHostedId, keyInHost } from '../../links/hosted-ids.ts';
 import { TransferHistory } from '../../links/transfer-history.ts';
 import type { InterestChange } from '../../links/link-command.ts';
-import type { ReceivedSeries } from '../../links/received-series.ts';
+import type { ReceivedSeries, SeriesProgress } from '../../links/received-series.ts';
 import { RemoteInterests } from '../../links/remote-interests.ts';
 import { ReceivedNumbers } from '../../links/received-numbers.ts';
 import { isRemovalSeries, receivedSeriesKey } from '../../links/series-id.ts';
@@ -181,6 +181,16 @@ export class ReplicatedLinkState {
     this.receivedHistory = came;
     left.skippedTo(applied);
     came.skippedTo(applied);
+  }
+
+  /** Returns the series in which this broker sends over the link; null: none is open. */
+  seriesOf(link: string): BoundSeries<BoundCopy> | null {
+    return this.bound.get(link)?.series ?? null;
+  }
+
+  /** Returns how far this broker has got in each series that it receives. */
+  receivedProgress(): readonly SeriesProgress[] {
+    return Array.from(this.received.values(), ({ progress }) => progress);
   }
 
   setPaused(link: string, isPaused: boolean): void {

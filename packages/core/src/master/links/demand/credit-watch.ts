@@ -1,14 +1,12 @@
 import { hostOf } from '@lockstep/kernel';
 
-import type { LinkPort } from '../../../links/link-port.ts';
 import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import { isQueueDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { ReceiverCapacity } from '../protocol/link-credit.ts';
-import type { RemoteDemandPort } from '../queues/remote-demand.ts';
+import type { RemoteDemand } from '../queues/remote-demand.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
-
-type Port = Pick<LinkPort, 'localDemand'>;
+import type { LocalCapacityTracker } from './local-capacity-tracker.ts';
 
 /** Credit keys that are examined for a link in one turn. */
 const examinedPerTurnMax = 500;
@@ -30,19 +28,19 @@ interface WatchedKeys {
 
 /** Tracks the destinations for which each link may have to grant new credit. Idle ones cost a turn nothing. */
 export class CreditWatch {
-  readonly #port: Port;
+  readonly #capacity: LocalCapacityTracker;
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
-  readonly #blocked: Pick<RemoteDemandPort, 'waitsForLink'>;
+  readonly #blocked: Pick<RemoteDemand, 'waitsForLink'>;
   readonly #watched = new Map<string, WatchedKeys>();
 
   constructor(
-    port: Port,
+    capacity: LocalCapacityTracker,
     demand: NetworkDemand,
     router: MessageRouter,
-    blocked: Pick<RemoteDemandPort, 'waitsForLink'>,
+    blocked: Pick<RemoteDemand, 'waitsForLink'>,
   ) {
-    this.#port = port;
+    this.#capacity = capacity;
     this.#demand = demand;
     this.#router = router;
     this.#blocked = blocked;
@@ -100,7 +98,7 @@ export class CreditWatch {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
     for (const creditKey of takeDue(watched)) {
-      const { waiting, transitRoom, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
+      const { waiting, transitRoom, ...capacity } = this.#capacity.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueRoom } = capacity;
       let hasBacklog = false;
       const forwardable = this.#router.forwardableFor(creditKey, peer, (next) => {

@@ -1,4 +1,4 @@
-import { allQueues, defaultHost, hostOf, inHost } from '@lockstep/kernel';
+import { allQueues, defaultHost, hostOf, inHost, isTopic } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
 import type { BrokerLink } from '../broker-links.ts';
@@ -41,20 +41,20 @@ export class DemandExchange {
 
   /** Call it once all nodes have reported their demand or were given up, and the stored interests are copied. */
   #complete(): void {
-    const { port, demand } = this.#context;
+    const { local, demand } = this.#context;
     // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
     // of that from the previous master.
-    for (const topic of port.state.endedTopics()) {
-      if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
+    for (const topic of [...local.state.endedTopics].filter(isTopic)) {
+      if (local.demand.demandFor(topic) === null) demand.endDemand(topic);
     }
     demand.complete();
   }
 
   handleLinkAdded(link: BrokerLink): void {
-    const { port, demand } = this.#context;
+    const { local, demand } = this.#context;
     const { host } = link.filter;
     if (host !== defaultHost) demand.wantReplies(host);
-    demand.setLinks(host, port.forwards.exitsIn(host));
+    demand.setLinks(host, local.forwards.exitsIn(host));
     this.updateStaticQueues(link);
   }
 
@@ -67,20 +67,20 @@ export class DemandExchange {
       const markable = name === '>' && host !== defaultHost ? allQueues : name;
       return inHost(host, markable);
     });
-    this.#context.port.dispatch.handleDemandChange(destinations);
+    this.#context.local.binder.handleDemandChange(destinations);
     this.isFlushDue = true;
   }
 
   /** Names this broker's links in its general routes, so that other brokers know the ways around a filter. */
   announceLinks(): void {
-    const { port, demand, linkOptions } = this.#context;
+    const { local, demand, linkOptions } = this.#context;
     const hosts = new Set([...linkOptions.values()].map(({ filter }) => filter.host));
-    for (const host of hosts) demand.setLinks(host, port.forwards.exitsIn(host));
+    for (const host of hosts) demand.setLinks(host, local.forwards.exitsIn(host));
   }
 
   /** Call it after the link itself has handled the message. */
   handleReceived(link: string, message: LinkMessage<ForwardedMessage>): void {
-    const { port, creditWatch } = this.#context;
+    const { local, creditWatch } = this.#context;
     if (message.type === 'handOver' || message.type === 'pass') {
       if (message.creditKey !== null) creditWatch.markReceived(link, message.creditKey);
     } else if (message.type === 'demand') {
@@ -88,13 +88,13 @@ export class DemandExchange {
     } else if (message.type === 'hello') {
       // The neighbour may have given this broker's exclusive consumers their former rank.
       const claimed = message.formerClaims?.queues.map(([queue]) => queue) ?? [];
-      port.dispatch.handleDemandChange(claimed);
+      local.binder.handleDemandChange(claimed);
     }
   }
 
   #handleAnnouncement(link: string, announcement: DemandAnnouncement): void {
-    const { port, demand, links } = this.#context;
-    const hasGeneralRoutes = noteAnnouncedLinks(port.forwards, demand, links.get(link)!, announcement);
+    const { local, demand, links } = this.#context;
+    const hasGeneralRoutes = noteAnnouncedLinks(local.forwards, demand, links.get(link)!, announcement);
     if (hasGeneralRoutes) this.announceLinks();
     // The announcement is applied now, and not at the end of the turn, for three reasons:
     //
@@ -102,37 +102,37 @@ export class DemandExchange {
     // - If this announcement reports that some demand has ended, the next one may remove the route that says so.
     // - The memory check of the next announcement must count the interests of this one.
     this.applyRemoteDemand();
-    if (completesDemand(announcement)) port.dispatch.handleLinkUp(link);
+    if (completesDemand(announcement)) local.binder.handleLinkUp(link);
   }
 
   /** Takes over the changes in the demand of this broker's clients. */
   updateLocalDemand(): void {
-    const { port, demand, interests, creditWatch } = this.#context;
-    for (const destination of port.localDemand.takeChanged()) {
+    const { local, demand, interests, creditWatch } = this.#context;
+    for (const destination of local.demand.takeChanged()) {
       const before = demand.localDemand(destination);
-      const local = port.localDemand.demandFor(destination);
-      const want = demand.claims.withClaim(local, destination, port.now());
+      const ofClients = local.demand.demandFor(destination);
+      const want = demand.claims.withClaim(ofClients, destination, local.now());
       demand.setDemand(destination, want);
       creditWatch.markLocalChange(destination);
       // The queue's exclusive consumer may have moved between a local client and a link.
       const hasOtherClaim = want?.exclusive !== before?.exclusive;
       // Or this broker has begun or ceased to collect a queue that others collect too.
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
-      if (hasOtherClaim || hasCollectors) port.dispatch.handleDemandChange([destination]);
+      if (hasOtherClaim || hasCollectors) local.binder.handleDemandChange([destination]);
     }
-    if (!demand.isComplete && port.localDemand.isComplete && interests.hasCopiedAll) this.#complete();
+    if (!demand.isComplete && local.demand.isComplete && interests.hasCopiedAll) this.#complete();
   }
 
   /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */
   applyRemoteDemand(): void {
-    const { port, demand, interests, replaced, proposals, creditWatch } = this.#context;
+    const { local, demand, interests, replaced, proposals, creditWatch } = this.#context;
     const demanded = demand.takeChanges();
-    if (port.checksInvariants) for (const change of demanded) demand.checkRoute(change);
+    if (local.checksInvariants) for (const change of demanded) demand.checkRoute(change);
 
     this.#forwards.handleDemandChanges(demanded);
-    const released = replaced.update(demanded, port.now());
-    const changes = interests.applyChanges(port.now(), released.length === 0 ? demanded : [...demanded, ...released]);
-    if (changes.length > 0) proposals.add(() => port.propose({ type: 'interests', changes }));
+    const released = replaced.update(demanded, local.now());
+    const changes = interests.applyChanges(local.now(), released.length === 0 ? demanded : [...demanded, ...released]);
+    if (changes.length > 0) proposals.add(() => local.propose({ type: 'interests', changes }));
 
     const queues = new Set<string>();
     for (const { destination, broker } of demanded) {
@@ -141,13 +141,13 @@ export class DemandExchange {
     }
     if (queues.size === 0) return;
     for (const queue of queues) creditWatch.markRemoteChange(queue, null);
-    port.dispatch.handleDemandChange(queues);
+    local.binder.handleDemandChange(queues);
     this.isFlushDue = true;
   }
 
   /** Lets the dispatcher use the credit that links have received, and the other links pass it on. */
   useNewCredit(): void {
-    const { port, links, remoteDemand, creditWatch } = this.#context;
+    const { local, links, remoteDemand, creditWatch } = this.#context;
     for (const [name, link] of links) {
       for (const creditKey of link.takeResumed()) {
         remoteDemand.resume(creditKey, name);
@@ -155,7 +155,7 @@ export class DemandExchange {
       }
     }
     const resumed = remoteDemand.takeResumed();
-    const dispatcherHasWork = port.dispatch.handleNewCapacity(resumed);
+    const dispatcherHasWork = local.binder.handleNewCapacity(resumed);
     if (dispatcherHasWork || resumed.length > 0 || creditWatch.isBehind) this.isFlushDue = true;
   }
 }

@@ -16,7 +16,6 @@
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 
 import type { LinkFilterOptions } from '../../../links/link-filter.ts';
-import type { LocalDemand } from '../../../links/link-port.ts';
 import type { LinkExit } from '../../../links/network-links.ts';
 import type { DemandStamp, RemoteInterest } from '../../../links/remote-interests.ts';
 
@@ -32,6 +31,43 @@ export function presenceIn(host: string): string {
 
 export function isPresence(destination: string): boolean {
   return destination === presenceDestination || plainName(destination) === presenceInOtherHosts;
+}
+
+/** The combined demand of this broker's clients for a destination. */
+export interface LocalDemand {
+  /**
+   * The total capacity of the clients, in messages; null: unlimited. The field has this name on the wire, but grants
+   * nothing: a link sends only for the credit of a `grant` message.
+   *
+   * It is 0 while the queue is paused, or while its only consumers are workers that are shutting down and finishing
+   * their jobs. Other brokers must then send nothing, even if they have credit left. The consumers still keep their
+   * groups, and their rank as exclusive consumers.
+   */
+  readonly credit: number | null;
+  /** True if the demand continues while no client is connected. */
+  readonly durable: boolean;
+  /** The clients' selectors. A message is wanted if any of them matches; null: some client accepts all messages. */
+  readonly selectors: readonly string[] | null;
+  /**
+   * Only for a pattern: the matching queues that it leaves out. These are the paused queues and the declared queues
+   * (`LocalDemandTracker.isDeclared`). Absent: there are none.
+   */
+  readonly except?: readonly string[];
+  /**
+   * The queue is bound to topics, and so gets its own copy of each of their messages. It does not want the copies that
+   * the queue of the same name has collected at other brokers.
+   */
+  readonly collects?: boolean;
+  /**
+   * The highest priority of the queue's exclusive consumers, and whether one of them holds messages. Absent: the queue
+   * has no exclusive consumer.
+   */
+  readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
+  /**
+   * A node has not attached to this master yet, and this demand stands in for its unknown consumers. One of them may
+   * have been the queue's exclusive consumer.
+   */
+  readonly waitsForNode?: boolean;
 }
 
 /**
@@ -52,7 +88,7 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
   readonly links?: readonly LinkExit[];
   /**
    * Only in a general route and in the demand for temporary destinations: the broker's first incarnation
-   * (`LinkPort.foundedAs`). Absent: it is unknown, or a broker of version 0.6.0 or older is on the way.
+   * (`LocalBroker.foundedAs`). Absent: it is unknown, or a broker of version 0.6.0 or older is on the way.
    */
   readonly founded?: number;
   /** Absent: no consumer asks to be exclusive. */

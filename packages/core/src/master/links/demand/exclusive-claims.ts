@@ -1,8 +1,7 @@
 import { hostOf } from '@lockstep/kernel';
 
-import type { LocalDemand } from '../../../links/link-port.ts';
 import type { FoundRoute } from './best-routes.ts';
-import type { BrokerDemand, DemandRoute, ExclusiveClaim, FormerClaims } from './demand-route.ts';
+import type { BrokerDemand, DemandRoute, ExclusiveClaim, FormerClaims, LocalDemand } from './demand-route.ts';
 
 /** The part of `NetworkDemand` that holds the claims. */
 interface ClaimedDemand {

@@ -1,8 +1,29 @@
-import type { LocalCapacity } from '../../../links/link-port.ts';
 import { DestinationPattern, hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import type { ReplicatedState } from '../../../state/replicated-state.ts';
 import type { MasterContext } from '../../master-context.ts';
 import type { PatternDemand } from './pattern-demand.ts';
+
+/**
+ * How many messages of a queue or pattern this broker can take. *Capacity* is what consumers can take now, within their
+ * prefetch windows. *Room* is what the limits allow the broker to store, whether or not a consumer takes it.
+ */
+export interface LocalCapacity {
+  /** Free capacity after all local messages have been delivered. */
+  readonly freeCapacity: number;
+  /** Total capacity of the clients' empty windows. */
+  readonly totalCapacity: number;
+  /**
+   * Messages from links whose entries are proposed and not applied yet. Each of them will use up some of
+   * `freeCapacity`, or be forwarded to a further broker.
+   */
+  readonly arriving: number;
+  /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
+  readonly queueRoom: number;
+  /** Like `queueRoom`, for messages that no client here takes at once: see `ForwardLimits.countTransitRoom`. */
+  readonly transitRoom: number;
+  /** Messages in the queue that no client holds; 0 for a pattern. */
+  readonly waiting: number;
+}
 
 /**
  * Counts how many more messages of a queue or pattern this broker can take from links, which turn that number into

@@ -1,12 +1,11 @@
 import { isAdvisoryTopic, isNamedDestination, isNamedTopic } from '@lockstep/kernel';
 
-import type { LocalCapacity, LocalDemand, LocalDemandPort } from '../../../links/link-port.ts';
 import { isTopicSource } from '../../../model/declarations.ts';
 import { splitComposite } from '../../../model/destinations/composite.ts';
 import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import type { DispatchConsumer } from '../../dispatch/queue-dispatch.ts';
 import type { MasterContext } from '../../master-context.ts';
-import { LocalCapacityTracker } from './local-capacity-tracker.ts';
+import type { LocalDemand } from './demand-route.ts';
 import { PatternDemand } from './pattern-demand.ts';
 
 /** Topic messages need no credit. */
@@ -20,7 +19,7 @@ const unlimitedCredit = null;
  * only subscriber is at a node that has yet to attach. The demand stays, as *provisional*, and is looked at again when
  * no node is awaited.
  */
-export class LocalDemandTracker implements LocalDemandPort {
+export class LocalDemandTracker {
   readonly #context: MasterContext;
   /** The destinations whose demand may have changed. The dispatchers of queues and topics add to this very set. */
   #changed = new Set<string>();
@@ -29,13 +28,11 @@ export class LocalDemandTracker implements LocalDemandPort {
   /** The destinations whose demand may change when the last awaited node has attached, or its lease has expired. */
   readonly #provisional = new Set<string>();
   readonly patterns: PatternDemand;
-  readonly capacity: LocalCapacityTracker;
 
   constructor(context: MasterContext) {
     const { state, dispatcher, connections } = context;
     this.#context = context;
     this.patterns = new PatternDemand(context, (pattern) => this.#changed.add(pattern));
-    this.capacity = new LocalCapacityTracker(context, this.patterns);
     // The first `takeChanged` must return everything that may have demand.
     for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
@@ -55,7 +52,6 @@ export class LocalDemandTracker implements LocalDemandPort {
   }
 
   close(): void {
-    this.capacity.close();
     this.#context.dispatcher.changedDestinations = null;
     this.#context.topicDispatcher.changedDestinations = null;
   }
@@ -87,14 +83,6 @@ export class LocalDemandTracker implements LocalDemandPort {
     this.#changed = new Set();
     this.#shareChangedSet();
     return changed;
-  }
-
-  takeChangedCapacity(): Iterable<string> {
-    return this.capacity.takeChangedCapacity();
-  }
-
-  capacityFor(destination: string): LocalCapacity {
-    return this.capacity.capacityFor(destination);
   }
 
   /** Null: no client of this broker wants the destination. */
@@ -175,6 +163,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     return !dispatcher.canDispatch(queue) && (hasOnlySelectors || !dispatcher.deliversEarly(queue));
   }
 
+  /** True if the queue is declared at this broker, for example as bound to a topic, as exclusive, or as a stream. */
   isDeclared(queue: string): boolean {
     return this.#context.state.declarations.keeps(queue);
   }

@@ -29,7 +29,7 @@ export interface NetworkDemandOptions {
   readonly mastership: number;
   /** The greatest number of hops between a broker and a consumer that its messages may go to. */
   readonly networkTtl: number;
-  /** See `LinkPort.foundedAs`. */
+  /** See `LocalBroker.foundedAs`. */
   readonly founded?: number;
 }
 

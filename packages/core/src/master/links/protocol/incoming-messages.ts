@@ -13,7 +13,7 @@ export interface ReceivingStore<M> {
   received(key: string): SeriesProgress | undefined;
   /** Why the message is refused; null: it is accepted. */
   refusalFor(message: M): TransferRefusal | null;
-  /** See `IncomingPort.sharedRefusals`. */
+  /** See `TransferAdmission.sharedRefusals`. */
   sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
 }
 

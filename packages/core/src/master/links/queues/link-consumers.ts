@@ -1,12 +1,5 @@
 import { BoundedCache, hostOf } from '@lockstep/kernel';
 
-import type {
-  ChosenLinkCredit,
-  OfferedMessage,
-  QueueOnLink,
-  RemoteConsumer,
-  RemoteDemandSource,
-} from '../../../links/link-port.ts';
 import { noConsumerAttributes } from '../../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../../model/consumer-attributes.ts';
 import type { Message } from '../../../model/effects.ts';
@@ -20,8 +13,10 @@ import type { ConsumerNode } from '../../dispatch/consumer.ts';
 import { linkSelectorPrefix } from '../../dispatch/dispatcher.ts';
 import type { Dispatcher } from '../../dispatch/dispatcher.ts';
 import type { DispatchConsumer } from '../../dispatch/queue-dispatch.ts';
+import type { ChosenLinkCredit, OfferedMessage } from '../routing/message-router.ts';
 import { linkPatienceMs } from './awaited-links.ts';
 import type { RefusedMessages } from './refused-messages.ts';
+import type { QueueOnLink, RemoteConsumer, RemoteDemand } from './remote-demand.ts';
 
 /** For demand at a distance. It is lower than every client's priority, so local consumers with capacity come first. */
 const lowestPriority = -1_000_000_000;
@@ -93,7 +88,7 @@ interface LinkConsumer {
  *
  * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If the
  * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen.
- * `MasterDispatchPort` then collects the messages (`takeForwarded`), and proposes to bind them.
+ * `QueueBinder` then collects the messages (`takeForwarded`), and proposes to bind them.
  *
  * The dispatcher takes a selector's no as final, and does not offer that message again. A link's no can be temporary.
  * Invariant: each temporary no sets a timer that has the message offered again (`#retryLater`, `examineAt`), and each
@@ -103,7 +98,7 @@ export class LinkConsumers implements ConsumerNode {
   /** Empty, because these consumers are not local clients. */
   readonly node = '';
   readonly isAttached = true;
-  readonly #remoteDemand: RemoteDemandSource;
+  readonly #remoteDemand: RemoteDemand;
   readonly #ports: LinkConsumersPorts;
   /** By queue, then link. */
   readonly #byQueue = new Map<string, Map<string, LinkConsumer>>();
@@ -115,7 +110,7 @@ export class LinkConsumers implements ConsumerNode {
   /** The compiled selectors of the consumers behind the links, by their text. */
   readonly #filters = new BoundedCache<MessageFilter>();
 
-  constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
+  constructor(remoteDemand: RemoteDemand, ports: LinkConsumersPorts) {
     this.#remoteDemand = remoteDemand;
     this.#ports = ports;
   }

@@ -1,16 +1,17 @@
 import { isNamedQueue } from '@lockstep/kernel';
 
-import type { DispatchPort, OversizedMessages, QueueOnLink, RemoteDemandSource } from '../../../links/link-port.ts';
 import { joinDeadLetterReason } from '../../../model/dead-letter-reason.ts';
 import { DestinationPattern, hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import type { LinkChanges } from '../../../state/links/replicated-link-state.ts';
 import { dropsNonPersistent } from '../../../state/queues/last-delivery.ts';
 import type { MasterContext } from '../../master-context.ts';
+import type { OversizedMessages } from '../broker-links.ts';
 import type { PatternDemand } from '../demand/pattern-demand.ts';
 import type { LinkProposer } from '../link-proposer.ts';
 import { LinkConsumers } from './link-consumers.ts';
 import type { ForwardedQueueMessage } from './link-consumers.ts';
 import { RefusedMessages } from './refused-messages.ts';
+import type { QueueOnLink, RemoteDemand } from './remote-demand.ts';
 
 /** Queues whose remote demand is looked up in one turn. */
 const demandUpdatesPerTurn = 500;
@@ -30,7 +31,7 @@ type BindType = 'bind' | 'bindExclusive';
  * 2. The dispatcher gives them messages, each of which uses credit of the link.
  * 3. `bindDispatched` proposes to bind these messages to their links. They leave their queues when that is committed.
  */
-export class MasterDispatchPort implements DispatchPort {
+export class QueueBinder {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
   /**
@@ -41,7 +42,7 @@ export class MasterDispatchPort implements DispatchPort {
   readonly #localPatterns: PatternDemand;
   readonly #refused: RefusedMessages;
   /** Both are null before `connect` and after `close`. */
-  #remoteDemand: RemoteDemandSource | null = null;
+  #remoteDemand: RemoteDemand | null = null;
   #linkConsumers: LinkConsumers | null = null;
   /** Queues whose remote demand may have changed. */
   readonly #toUpdate = new Set<string>();
@@ -63,7 +64,7 @@ export class MasterDispatchPort implements DispatchPort {
    * Begins to offer messages to the links. Every queue that exists is checked for remote demand, and so is each new
    * one.
    */
-  connect(remoteDemand: RemoteDemandSource): void {
+  connect(remoteDemand: RemoteDemand): void {
     const { dispatcher, options, state, limits } = this.#context;
     const { queues, declarations } = state;
     this.#remoteDemand = remoteDemand;

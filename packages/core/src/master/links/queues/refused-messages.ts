@@ -1,4 +1,4 @@
-import type { OversizedMessages } from '../../../links/link-port.ts';
+import type { OversizedMessages } from '../broker-links.ts';
 
 const pauseMs = 60_000;
 /**

@@ -1,19 +1,12 @@
 import { hostOf } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
-import type {
-  ChosenLinkCredit,
-  OfferedMessage,
-  QueueOnLink,
-  RemoteConsumer,
-  RemoteDemandSource,
-} from '../../../links/link-port.ts';
 import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import { isCollecting, presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { unaddressed } from '../protocol/held-lanes.ts';
 import type { Link } from '../protocol/link.ts';
-import type { MessageRouter } from '../routing/message-router.ts';
+import type { ChosenLinkCredit, MessageRouter, OfferedMessage } from '../routing/message-router.ts';
 
 /** Greatest difference expected between the clocks of two masters. */
 const clockDifferenceMsMax = 60_000;
@@ -27,20 +20,52 @@ const resumedPerTurnMax = 100;
 /** In place of a pattern: the queues that wait for the link's window, and not for credit. */
 const wholeLink = '';
 
+/** All demand for a queue behind one link. The dispatcher treats it as one consumer. */
+export interface RemoteConsumer {
+  readonly link: string;
+  /** The broker at the other end of the link. */
+  readonly peer: string;
+  /** The brokers that have the demand: the peer, or brokers behind it. */
+  readonly brokers: readonly string[];
+  /** A message is wanted if any of these selectors matches; null: all messages are wanted. */
+  readonly selectors: readonly string[] | null;
+  /** The size of the largest message that may take the link. */
+  readonly bytesMax: number;
+  /**
+   * The hops to the nearest demand. The dispatcher serves local clients first, and then the links by distance. 0: the
+   * link has the same rank as local clients.
+   */
+  readonly distance: number;
+  /** True if the queue's exclusive consumer is behind the link. */
+  readonly exclusive: boolean;
+  /**
+   * The queue collects topics both here and at all `brokers` (`LocalDemand.collects`). The link therefore takes only
+   * messages that have come from another broker, and none that were collected here.
+   */
+  readonly hasOwnCopies: boolean;
+}
+
+/** A queue and a link. */
+export type QueueOnLink = readonly [queue: string, link: string];
+
 export interface RemoteDemandParts {
   readonly demand: NetworkDemand;
   readonly router: MessageRouter;
   readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
   /** False: the link has the same rank as local clients. */
   readonly prefersLocal: (link: string) => boolean;
-  /** See `LocalDemandPort.isDeclared`. */
+  /** See `LocalDemandTracker.isDeclared`. */
   readonly isDeclared: (queue: string) => boolean;
   readonly now: () => number;
 }
 
 /**
- * Answers the dispatcher's questions about links; `RemoteDemandSource` describes each. It also remembers which queues
- * it has turned away, because the dispatcher does not ask again by itself: `takeResumed` names them when it should.
+ * Answers the dispatcher's questions about links: which of them want a queue's messages, and whether one can take a
+ * message now. For that, a link needs *credit* from the receiver for the queue or for a matching pattern, and a free
+ * *window*, which is the sender's own limit on unconfirmed messages.
+ *
+ * Invariant: a queue that was turned away is named by `takeResumed` once the link can take its messages, because the
+ * dispatcher does not ask again by itself.
  *
  * For example, a worker at Lyon subscribes to /queue/jobs.>, so all matching queues share the credit of that pattern:
  *
@@ -48,7 +73,7 @@ export interface RemoteDemandParts {
  * 2. `hasCapacity` is now false for /queue/jobs.a and /queue/jobs.b. Both wait in `#blocked`, under the pattern.
  * 3. Lyon grants more credit. `takeResumed` returns /queue/jobs.b first, because /queue/jobs.a was served last.
  */
-export class RemoteDemandPort implements RemoteDemandSource {
+export class RemoteDemand {
   readonly #parts: RemoteDemandParts;
   /**
    * The queues that wait, by link and then by what they wait for: the credit of a pattern, or the link's window
@@ -66,6 +91,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
     this.#parts = parts;
   }
 
+  /** Returns one entry for each link that wants messages of the queue. */
   consumersFor(queue: string): readonly RemoteConsumer[] {
     const { demand, links, prefersLocal, isDeclared } = this.#parts;
     const routes = demand.routesFor(queue);
@@ -93,20 +119,30 @@ export class RemoteDemandPort implements RemoteDemandSource {
     });
   }
 
+  /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean {
     return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
   }
 
+  /**
+   * True if the link towards the broker has messages in transfer or can't send now, and no lane of the link is paused
+   * by a refusal. A backlog for the broker then waits for the line, and not for room at the receiver.
+   */
   isLineBusy(broker: string, host: string): boolean {
     return this.#linkTowards(broker, host)?.isBusy(this.#parts.now()) === true;
   }
 
+  /**
+   * True if a message of this topic could leave for the broker at once, passing other topics that the next broker has
+   * refused lately. False also if no topic for that broker was refused.
+   */
   passesRefused(topic: string, broker: string): boolean {
     const link = this.#linkTowards(broker, hostOf(topic));
     if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
     return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, this.#parts.now());
   }
 
+  /** True if the link can take a message of the queue. After false, `takeResumed` names the queue once the link can. */
   hasCapacity(queue: string, name: string): boolean {
     const { router, links, now } = this.#parts;
     const [link, nowMs] = [links.get(name), now()];
@@ -152,6 +188,10 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return this.#resumed.splice(0);
   }
 
+  /**
+   * Asks whether the link takes the message now, without using any credit. Returns the credit that the message would
+   * use if so, and null if not. A number means "not yet": it is the time at which to ask again.
+   */
   choose(message: OfferedMessage, name: string): ChosenLinkCredit | number | null {
     const [link, nowMs] = [this.#parts.links.get(name), this.#parts.now()];
     if (link?.window.isOpen !== true) return null;
@@ -162,6 +202,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return this.#parts.router.routeQueueMessage(offered, link, nowMs);
   }
 
+  /** True if a consumer behind the link selects the message, so that the link takes it as soon as it has credit. */
   isWantedBehind({ destination, bytes, selects }: OfferedMessage, name: string): boolean {
     const { demand, links } = this.#parts;
     if (links.get(name)?.passes(destination, bytes) !== true) return false;
@@ -170,6 +211,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
       .some(({ link, route }) => link === name && route.want?.selectors?.some(selects) !== false);
   }
 
+  /** Uses the credit that `choose` has returned, once the message is assigned to the link. */
   reserve({ link: name, creditKey }: ChosenLinkCredit, destination: string, bytes: number): void {
     const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
     // A message counts against the credit, the window, and the round of its lane if that is recovering from a refusal.
@@ -178,6 +220,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
     link.lanes.spend(destination, unaddressed);
   }
 
+  /** Undoes `reserve` for a message that was not bound to the link after all. */
   returnCredit({ link: name, creditKey }: ChosenLinkCredit): void {
     const link = this.#parts.links.get(name);
     link?.cancelReservation(creditKey);

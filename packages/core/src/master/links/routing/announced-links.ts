@@ -2,11 +2,11 @@ import { hostOf } from '@lockstep/kernel';
 
 import { passAll } from '../../../links/link-filter.ts';
 import type { LinkFilter } from '../../../links/link-filter.ts';
-import type { ForwardPort } from '../../../links/link-port.ts';
 import type { RemoteInterest } from '../../../links/remote-interests.ts';
 import { presenceIn } from '../demand/demand-route.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { MasterForwards } from '../topics/master-forwards.ts';
 
 /**
  * Updates `NetworkLinks` from an announcement that has arrived over a link. It notes that link, and the links of each
@@ -14,7 +14,7 @@ import type { NetworkDemand } from '../demand/network-demand.ts';
  * noted.
  */
 export function noteAnnouncedLinks(
-  forwards: ForwardPort,
+  forwards: MasterForwards,
   demand: NetworkDemand,
   { name: link, peer, filter }: { readonly name: string; readonly peer: string; readonly filter: LinkFilter },
   { brokers }: DemandAnnouncement,
@@ -47,7 +47,7 @@ export function noteAnnouncedLinks(
 }
 
 /** Whether the interest's broker is reached, but no way to it admits the interest, not even one that is down. */
-export function isCutOff(forwards: ForwardPort, demand: NetworkDemand, interest: RemoteInterest): boolean {
+export function isCutOff(forwards: MasterForwards, demand: NetworkDemand, interest: RemoteInterest): boolean {
   const { destination, broker, via = [] } = interest;
   const host = hostOf(destination);
   const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;

@@ -9,11 +9,11 @@ import {
 } from '@lockstep/kernel';
 
 import type { Founding } from '../../../links/founding.ts';
-import type { ForwardPort, WaitingForward } from '../../../links/link-port.ts';
 import { compareStamps } from '../../../links/remote-interests.ts';
 import type { RemoteInterest } from '../../../links/remote-interests.ts';
 import { isPresence, presenceIn } from '../demand/demand-route.ts';
 import type { DemandChange, NetworkDemand } from '../demand/network-demand.ts';
+import type { MasterForwards, WaitingForward } from '../topics/master-forwards.ts';
 import type { InterestSynchronizer } from './interest-synchronizer.ts';
 
 /** The name of a broker's forward queue in a virtual host. */
@@ -23,7 +23,7 @@ export function forwardQueueIn(host: string, broker: string): string {
 
 /** Whether the interest is of a former cluster whose messages are kept. The present cluster cannot change or end it. */
 export function isKeptInterest(
-  { kept }: ForwardPort,
+  { kept }: MasterForwards,
   { destination, broker, durable, since }: RemoteInterest,
 ): boolean {
   return kept.size > 0 && durable && since[0] < (kept.get(forwardQueueName(destination, broker))?.incarnation ?? 0);
@@ -52,7 +52,7 @@ export interface EndedSubscriptions {
  * If the volume is lost for good, an operator replaces step 3 by `handOver` or `discard`.
  */
 export class ReplacedBrokers {
-  readonly #forwards: ForwardPort;
+  readonly #forwards: MasterForwards;
   readonly #demand: NetworkDemand;
   readonly #interests: InterestSynchronizer;
   /** The queues whose kept messages are being deleted. */
@@ -62,7 +62,7 @@ export class ReplacedBrokers {
   /** By queue: the last new cluster of its broker, and what has ended with it. */
   readonly #newClusters = new Map<string, { founded: number; ended: EndedSubscriptions | null; atMs: number }>();
 
-  constructor(forwards: ForwardPort, demand: NetworkDemand, interests: InterestSynchronizer) {
+  constructor(forwards: MasterForwards, demand: NetworkDemand, interests: InterestSynchronizer) {
     this.#forwards = forwards;
     this.#demand = demand;
     this.#interests = interests;

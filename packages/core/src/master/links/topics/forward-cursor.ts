@@ -1,4 +1,4 @@
-import type { WaitingForward } from '../../../links/link-port.ts';
+import type { WaitingForward } from './master-forwards.ts';
 import type { OriginTurns } from './origin-turns.ts';
 
 /**

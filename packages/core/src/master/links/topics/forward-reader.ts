@@ -2,7 +2,6 @@ import { assert, bareName, hostOf, isNamedTopic } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
 import type { TopicBinding } from '../../../links/link-command.ts';
-import type { ForwardPort, ForwardQueue, WaitingForward } from '../../../links/link-port.ts';
 import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import { isPresence } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
@@ -12,6 +11,7 @@ import type { Link } from '../protocol/link.ts';
 import { forwardQueueIn } from '../routing/replaced-brokers.ts';
 import { ForwardCursor } from './forward-cursor.ts';
 import type { SkippedForward } from './forward-cursor.ts';
+import type { ForwardQueue, MasterForwards, WaitingForward } from './master-forwards.ts';
 import { OriginTurns } from './origin-turns.ts';
 import { OversizedForwards } from './oversized-forwards.ts';
 
@@ -70,7 +70,7 @@ type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
 export class ForwardReader {
   readonly oversized: OversizedForwards;
   readonly #context: LinkContext;
-  readonly #port: ForwardPort;
+  readonly #forwards: MasterForwards;
   /** By the name of a queue with messages, then by link. */
   #cursors = new Map<string, Map<AnyLink, ForwardCursor>>();
   readonly #turns = new WeakMap<AnyLink, Turns>();
@@ -87,8 +87,8 @@ export class ForwardReader {
 
   constructor(context: LinkContext) {
     this.#context = context;
-    this.#port = context.port.forwards;
-    this.oversized = new OversizedForwards(this.#port);
+    this.#forwards = context.local.forwards;
+    this.oversized = new OversizedForwards(this.#forwards);
   }
 
   /** When a turn is due even if nothing happens; Infinity: never. */
@@ -113,8 +113,8 @@ export class ForwardReader {
 
   /** Call it before the links `read`. */
   beginTurn(): void {
-    const { port, links } = this.#context;
-    [this.#queues, this.#nowMs, this.#dueMs] = [this.#port.queues(), port.now(), Infinity];
+    const { local, links } = this.#context;
+    [this.#queues, this.#nowMs, this.#dueMs] = [this.#forwards.queues(), local.now(), Infinity];
     if (this.#queues.length > 0 || this.#cursors.size > 0) {
       this.#updateCursors();
       this.#assignQueues();
@@ -123,7 +123,7 @@ export class ForwardReader {
       for (const { destination, addressee } of link.takeReleased())
         this.#cursors.get(forwardQueueIn(link.filter.host, addressee))?.get(link)?.noteChange(destination);
     for (const { queue, position } of this.oversized.takeDue(this.#nowMs)) this.#handleReturn(queue, position, false);
-    for (const { queue, position, isOversized } of this.#port.takeLate())
+    for (const { queue, position, isOversized } of this.#forwards.takeLate())
       this.#handleReturn(queue, position, isOversized);
   }
 
@@ -138,12 +138,12 @@ export class ForwardReader {
     const queues = this.#queuesByLink.get(link.name) ?? [];
     const sources = queues.filter(({ host }) => host === link.filter.host).map((queue) => this.#open(queue, link));
     const bindings = this.#choose(link, sources, keepsLogOrder);
-    if (bindings.length > 0 && !this.#port.bind(link.name, bindings)) {
+    if (bindings.length > 0 && !this.#forwards.bind(link.name, bindings)) {
       for (let i = 0; i < bindings.length; i++) remoteDemand.returnCredit({ link: link.name, creditKey: null });
       return this.#retry();
     }
     const isDropped = ({ queue, excluded }: Source): boolean =>
-      excluded.length === 0 || this.#port.drop(queue.name, excluded, 'dropped');
+      excluded.length === 0 || this.#forwards.drop(queue.name, excluded, 'dropped');
     if (!sources.every(isDropped)) return this.#retry();
     for (const source of sources) this.#watchBacklog(source);
     return firstPositionAfter(0, sources);
@@ -158,7 +158,7 @@ export class ForwardReader {
     }
     if (cursor.origins === null || cursor.origins.topicCount > 2 * queue.messages + staleTopicsMax) {
       cursor.origins = new OriginTurns({
-        next: (from) => this.#port.next(queue.name, from),
+        next: (from) => this.#forwards.next(queue.name, from),
         isOutOfOrder: (one) => one.isLeaving || this.oversized.has(queue.name, one),
       });
     }
@@ -176,7 +176,7 @@ export class ForwardReader {
     for (let left = examinedPerTurnMax; left > 0; left--) {
       const position = nextPositionOf(sources, turns, keepsLogOrder);
       if (position === Infinity) {
-        turns.frontier = this.#port.applied;
+        turns.frontier = this.#forwards.applied;
         return bindings;
       }
       const at = sourcesOfCopy(link, sources, position);
@@ -193,7 +193,7 @@ export class ForwardReader {
       for (const source of at) {
         const { queue, cursor } = source;
         cursor.from = Math.max(cursor.from, position + 1);
-        source.message = this.#port.next(queue.name, cursor.from);
+        source.message = this.#forwards.next(queue.name, cursor.from);
       }
     }
     this.#dueMs = this.#nowMs;
@@ -239,7 +239,7 @@ export class ForwardReader {
 
     const before = this.#network;
     const sending = [...links.values()].filter((link) => link.isSending);
-    const networkLinksVersion = this.#port.routes.version;
+    const networkLinksVersion = this.#forwards.routes.version;
     const hasSameLinks = sending.length === before.sending.length && sending.every((l, i) => l === before.sending[i]);
     if (hasSameLinks && networkLinksVersion === before.networkLinksVersion) return;
     this.#network = { sending, networkLinksVersion };
@@ -252,7 +252,7 @@ export class ForwardReader {
 
   /** A message is back in its queue, or is due for another attempt. */
   #handleReturn(queue: string, position: number, isOversized: boolean): void {
-    const message = this.#port.next(queue, position);
+    const message = this.#forwards.next(queue, position);
     if (message?.position !== position) return;
     if (isOversized) {
       const found = this.#queues.find(({ name }) => name === queue)!;
@@ -277,16 +277,16 @@ export class ForwardReader {
    */
   #linksTo({ broker, host }: ForwardQueue): Iterable<string> {
     const { demand } = this.#context;
-    const { routes } = this.#port;
+    const { routes } = this.#forwards;
     if (!routes.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
     return new Set([...demand.linksTo(broker), ...routes.allLinksTo(broker, host)]);
   }
 
   #open(queue: ForwardQueue, link: AnyLink): Source {
-    const { port, demand } = this.#context;
+    const { local, demand } = this.#context;
     const byLink = this.#cursors.get(queue.name)!;
     const known = byLink.get(link);
-    const keptThrough = this.#port.kept.get(queue.name)?.through ?? 0;
+    const keptThrough = this.#forwards.kept.get(queue.name)?.through ?? 0;
     const cursor = known?.keptThrough === keptThrough ? known : new ForwardCursor(keptThrough);
     byLink.set(link, cursor);
     const isLaneHeld = ({ destination }: SkippedForward): boolean =>
@@ -299,13 +299,13 @@ export class ForwardReader {
       if (verdict === 'wait') cursor.noteChange(message.destination);
       return verdict === 'skip' || verdict === 'wait';
     });
-    if (port.checksInvariants && !demand.hasMoreChanges)
+    if (local.checksInvariants && !demand.hasMoreChanges)
       for (const message of cursor.unchanged(queue.firstPosition))
         assert(
           message.isOfSharedLane ? isLaneHeld(message) : this.#judge(link, queue, message) !== 'send',
           'an event tells a link to return to a skipped topic',
         );
-    return { queue, cursor, message: this.#port.next(queue.name, cursor.from), excluded: [] };
+    return { queue, cursor, message: this.#forwards.next(queue.name, cursor.from), excluded: [] };
   }
 
   /** Whether the link sends the source's message. If not, the cursor or the source records the reason. */
@@ -333,7 +333,7 @@ export class ForwardReader {
     const chosen = router.linkTo(message, broker);
     if (chosen === undefined) {
       if (router.linkTo({ ...message, bytes: 0 }, broker) !== undefined) return 'oversized';
-      return this.#port.isExcluded(message, broker) ? 'excluded' : 'wait';
+      return this.#forwards.isExcluded(message, broker) ? 'excluded' : 'wait';
     }
     if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';
     const allowedMs = router.earliestReturnMs(message, link.peer);

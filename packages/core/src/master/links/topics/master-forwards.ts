@@ -1,9 +1,9 @@
 import { hostOf } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
 
 import { ownFounding, setFounding } from '../../../links/founding.ts';
 import type { Founding } from '../../../links/founding.ts';
 import type { TopicBinding } from '../../../links/link-command.ts';
-import type { ForwardPort, ForwardQueue, WaitingForward } from '../../../links/link-port.ts';
 import { linkListKeyOf, NetworkLinks } from '../../../links/network-links.ts';
 import type { LinkExit, LinkList } from '../../../links/network-links.ts';
 import { findForward } from '../../../state/links/forward-queues.ts';
@@ -12,6 +12,25 @@ import { ConvertedExpiry } from '../../../upgrade/converted-expiry.ts';
 import { noHolder } from '../../dispatch/message-holder.ts';
 import type { MasterContext } from '../../master-context.ts';
 import type { LinkProposer } from '../link-proposer.ts';
+import type { OfferedMessage } from '../routing/message-router.ts';
+
+/** A forward queue that is not empty. `broker` is the broker for which its messages wait. */
+export interface ForwardQueue {
+  readonly name: string;
+  readonly broker: string;
+  readonly host: string;
+  readonly messages: number;
+  readonly bytes: number;
+  readonly firstPosition: LogPosition;
+  readonly isPaused: boolean;
+}
+
+/** A message of a forward queue. */
+export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
+  readonly position: number;
+  /** The message has expired, or an entry that takes it from the queue is proposed. Links pass over it. */
+  readonly isLeaving: boolean;
+}
 
 /** Messages that one entry of `purge` removes. */
 const purgedPerEntryMax = 4000;
@@ -32,7 +51,7 @@ const purgedPerEntryMax = 4000;
  *
  * Invariant: the links see a note at once (`routes`, `kept`), and `flush` proposes it until the log has accepted it.
  */
-export class MasterForwardPort implements ForwardPort {
+export class MasterForwards {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
   readonly #changes: LinkChanges;

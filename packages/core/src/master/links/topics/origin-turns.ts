@@ -1,4 +1,4 @@
-import type { WaitingForward } from '../../../links/link-port.ts';
+import type { WaitingForward } from './master-forwards.ts';
 
 /** Messages that one turn assigns to groups, and that it examines to find the oldest of each group. */
 const examinedPerTurnMax = 2500;

@@ -1,4 +1,5 @@
-import type { ForwardPort, ForwardQueue, OversizedMessages, WaitingForward } from '../../../links/link-port.ts';
+import type { OversizedMessages } from '../broker-links.ts';
+import type { ForwardQueue, MasterForwards, WaitingForward } from './master-forwards.ts';
 
 /** The pause before the next attempt doubles with each one that fails. */
 const pauseMs = 1000;
@@ -28,13 +29,13 @@ interface Group {
  * finds them again when it tries to send them.
  */
 export class OversizedForwards {
-  readonly #port: ForwardPort;
+  readonly #forwards: MasterForwards;
   readonly #groups = new Map<string, Group>();
   /** When `takeDue` has work; Infinity: never. */
   dueMs: number = Infinity;
 
-  constructor(port: ForwardPort) {
-    this.#port = port;
+  constructor(forwards: MasterForwards) {
+    this.#forwards = forwards;
   }
 
   has(queue: string, { destination, position }: WaitingForward): boolean {
@@ -104,7 +105,7 @@ export class OversizedForwards {
       const positions = this.#present(group).toSorted((one, other) => one - other);
       count += positions.length;
       while (positions.length > 0)
-        if (!this.#port.drop(group.queue, positions.splice(0, droppedPerEntryMax), 'purged')) return null;
+        if (!this.#forwards.drop(group.queue, positions.splice(0, droppedPerEntryMax), 'purged')) return null;
       this.#groups.delete(key);
     }
     return count;
@@ -116,7 +117,7 @@ export class OversizedForwards {
    */
   #present({ queue, positions }: Group): readonly number[] {
     for (const position of positions)
-      if (this.#port.next(queue, position)?.position !== position) positions.delete(position);
+      if (this.#forwards.next(queue, position)?.position !== position) positions.delete(position);
     return [...positions];
   }
 }

@@ -36,15 +36,15 @@ export class SourceOutages {
 
   constructor(context: LinkContext) {
     this.#context = context;
-    this.#startedMs = context.port.now();
-    this.#earlierSenders = new Set(Array.from(context.port.state.receivedSeries(), ({ id }) => id.broker));
+    this.#startedMs = context.local.now();
+    this.#earlierSenders = new Set(Array.from(context.local.state.receivedProgress(), ({ id }) => id.broker));
   }
 
   /** A link or a route to that broker has come or gone. */
   update(broker: string, host: string): void {
-    const { port, options } = this.#context;
+    const { local, options } = this.#context;
     const key = keyInHost(broker, host);
-    const nowMs = port.now();
+    const nowMs = local.now();
     if (!this.#isReached(broker, host)) {
       if (!this.#reached.delete(key)) return;
       this.#outages.set(key, { host, sinceMs: nowMs, isReported: false });
@@ -61,13 +61,13 @@ export class SourceOutages {
 
   /** Reports the outages that have lasted for `holdMs`. */
   reportDue(): void {
-    const { port, options } = this.#context;
-    if (this.nextMs === Infinity || port.now() < this.nextMs) return;
+    const { local, options } = this.#context;
+    if (this.nextMs === Infinity || local.now() < this.nextMs) return;
     this.nextMs = Infinity;
     for (const outage of this.#outages.values()) {
       if (outage.isReported) continue;
       const dueMs = outage.sinceMs + options.holdMs;
-      outage.isReported = dueMs <= port.now();
+      outage.isReported = dueMs <= local.now();
       if (outage.isReported) this.#report(outage.host, dueMs);
       else this.nextMs = Math.min(this.nextMs, dueMs);
     }
@@ -94,7 +94,7 @@ export class SourceOutages {
   }
 
   #report(host: string, fromMs: number): void {
-    const { port, proposals } = this.#context;
-    proposals.add(() => port.incoming.reportGap(host, fromMs));
+    const { local, proposals } = this.#context;
+    proposals.add(() => local.writer.reportGap(host, fromMs));
   }
 }

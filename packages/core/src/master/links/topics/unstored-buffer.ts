@@ -1,6 +1,6 @@
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
-import type { OutgoingPort, UnstoredMessage } from '../../../links/link-port.ts';
 import { Fifo } from '../../../model/fifo.ts';
+import type { UnstoredMessage, UnstoredMessages } from './unstored-messages.ts';
 
 /** Memory for the waiting messages, together with the bytes that wait in the link's connection. */
 export const memoryBytesMax: number = 32 << 20;
@@ -17,7 +17,7 @@ export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
  * messages, so the buffer drops and counts those for which it has no room.
  */
 export class UnstoredBuffer {
-  readonly #port: Pick<OutgoingPort, 'countDropped'>;
+  readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
   readonly #bytesMax: number;
   readonly #messages = new Fifo<UnstoredMessage>();
   #bytes = 0;
@@ -26,8 +26,8 @@ export class UnstoredBuffer {
   #taken = 0;
 
   /** All waiting messages may leave at once, so the buffer holds no more bytes than the link may send in a second. */
-  constructor(port: Pick<OutgoingPort, 'countDropped'>, bytesPerSecondMax: number) {
-    this.#port = port;
+  constructor(drops: Pick<UnstoredMessages, 'countDropped'>, bytesPerSecondMax: number) {
+    this.#drops = drops;
     this.#bytesMax = bytesPerSecondMax;
   }
 
@@ -39,7 +39,7 @@ export class UnstoredBuffer {
   add(unstored: UnstoredMessage, unsentBytes: number): boolean {
     const memoryBytes = this.#bytes + this.#messages.size * overheadBytes + unsentBytes;
     if (this.#bytes >= this.#bytesMax || memoryBytes > memoryBytesMax) {
-      this.#port.countDropped(unstored.message, 'link-full');
+      this.#drops.countDropped(unstored.message, 'link-full');
       return false;
     }
     this.#messages.push(unstored);
@@ -73,7 +73,7 @@ export class UnstoredBuffer {
 
   /** Drops all messages, because the connection has ended. */
   clear(): void {
-    while (this.#messages.size > 0) this.#port.countDropped(this.#shift(), 'link-down');
+    while (this.#messages.size > 0) this.#drops.countDropped(this.#shift(), 'link-down');
   }
 
   #shift(): ForwardedMessage {

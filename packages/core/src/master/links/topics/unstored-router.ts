@@ -1,19 +1,19 @@
 import { isTopic } from '@lockstep/kernel';
 
 import type { ForwardedMessage, ForwardingTarget } from '../../../links/forwarded-message.ts';
-import type { UnstoredMessage } from '../../../links/link-port.ts';
 import type { LinkContext } from '../link-context.ts';
 import type { Link } from '../protocol/link.ts';
 import { isAddressed } from '../transfers/forwarded-messages.ts';
 import { sizeOf } from './unstored-buffer.ts';
+import type { UnstoredMessage } from './unstored-messages.ts';
 
 /**
  * Routes the messages that are not stored. They have no numbers and arrive at most once: a message that no link takes
  * now is dropped and counted.
  *
  * For example, a hub receives such a message for the hub, Lyon and Nice. `receive` delivers it to the hub's
- * subscribers, and gives it to `core` for the other two. `core` notes its place among the stored messages, and calls
- * `send`. That puts one copy into the outbox of each link, addressed to the brokers behind that link.
+ * subscribers, and relays it for the other two. `UnstoredMessages` notes its place among the stored messages, and
+ * calls `send`. That puts one copy into the outbox of each link, addressed to the brokers behind that link.
  */
 export class UnstoredRouter {
   readonly #context: LinkContext;
@@ -24,28 +24,28 @@ export class UnstoredRouter {
 
   /** Takes a message from a link. False: the log accepts nothing now, and nothing has happened. */
   receive(message: ForwardedMessage): boolean {
-    const { incoming } = this.#context.port;
+    const { unstored, writer } = this.#context.local;
     const { broker: self } = this.#context.self;
     const { destination } = message;
 
     const isForThisBroker = !isAddressed(destination) || message.to.some(([broker]) => broker === self);
     if (isForThisBroker && isTopic(destination)) {
-      incoming.deliverUnstored(message);
+      unstored.deliver(message);
     } else if (isForThisBroker) {
-      const isHandled = incoming.enqueueUnnumbered(message);
+      const isHandled = writer.enqueueUnnumbered(message);
       if (!isHandled) return false;
     }
 
     const others = message.to.filter(([broker]) => broker !== self);
-    if (others.length > 0) incoming.relayUnstored({ ...message, to: others, path: [...message.path, self] });
+    if (others.length > 0) unstored.relay({ ...message, to: others, path: [...message.path, self] });
     return true;
   }
 
   /** Sends one copy over each link that leads to an addressed broker. */
   send({ message, after, state }: UnstoredMessage): void {
-    const { port, router, links, outboxes } = this.#context;
+    const { local, router, links, outboxes } = this.#context;
     const { destination, path } = message;
-    const nowMs = port.now();
+    const nowMs = local.now();
     const bytes = sizeOf(message);
     const routed = { destination, path, arrivedMs: nowMs, bytes };
 
@@ -61,7 +61,7 @@ export class UnstoredRouter {
         targetsByLink.set(link, [...earlier, target]);
       } else {
         const cause = isRefused ? 'link-refused' : router.findDropCause(routed, broker);
-        port.outgoing.countDropped({ destination, to: [target] }, cause);
+        local.unstored.countDropped({ destination, to: [target] }, cause);
       }
     }
 

@@ -1,4 +1,4 @@
-import type { ReceivedTransfer } from '../../../links/link-port.ts';
+import type { ReceivedTransfer } from '../../../links/link-command.ts';
 import type { RefusedNumber, SharedRefusal } from '../../../links/received-series.ts';
 import { compareSeries, receivedSeriesKey } from '../../../links/series-id.ts';
 import type { SeriesId } from '../../../links/series-id.ts';
@@ -53,7 +53,7 @@ export class ClosedLanes {
     return closed.filter((lane) => couldOvertake(transfer, lanes.shared.get(lane)!));
   }
 
-  /** See `IncomingPort.sharedRefusals`. */
+  /** See `TransferAdmission.sharedRefusals`. */
   listShared(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
     const lanes = this.#bySender.get(receivedSeriesKey(series));
     if (lanes === undefined || compareSeries(lanes.id, series) !== 0) return [];

@@ -1,13 +1,14 @@
 import { assert } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
-import type { LinkPort, UnstoredMessage } from '../../../links/link-port.ts';
 import { compareSeries } from '../../../links/series-id.ts';
 import type { BoundCopy } from '../../../state/links/replicated-link-state.ts';
 import type { BrokerLink, ConnectionPort } from '../broker-links.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { LocalBroker } from '../local-broker.ts';
 import type { LinkAction } from '../protocol/messages.ts';
 import { UnstoredBuffer } from '../topics/unstored-buffer.ts';
+import type { UnstoredMessage } from '../topics/unstored-messages.ts';
 
 type SendAction =
   | Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>
@@ -24,7 +25,7 @@ const recordsPerReadMax = 64;
  */
 export class LinkOutbox {
   readonly #link: string;
-  readonly #port: LinkPort;
+  readonly #local: LocalBroker;
   readonly #demand: NetworkDemand;
   readonly #connections: ConnectionPort;
   #waiting: SendAction[] = [];
@@ -35,10 +36,10 @@ export class LinkOutbox {
   readonly #pass = (message: ForwardedMessage): void =>
     this.#connections.send(this.#link, { type: 'pass', creditKey: null, message });
 
-  constructor(link: BrokerLink, port: LinkPort, demand: NetworkDemand, connections: ConnectionPort) {
+  constructor(link: BrokerLink, local: LocalBroker, demand: NetworkDemand, connections: ConnectionPort) {
     this.#link = link.name;
-    this.#unstored = new UnstoredBuffer(port.outgoing, link.bytesPerSecondMax);
-    this.#port = port;
+    this.#unstored = new UnstoredBuffer(local.unstored, link.bytesPerSecondMax);
+    this.#local = local;
     this.#demand = demand;
     this.#connections = connections;
   }
@@ -96,12 +97,12 @@ export class LinkOutbox {
       else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
       else {
         // A message that is not bound any more was settled while it waited here. The receiver has it, so it is skipped.
-        const bound = this.#port.state.bound(this.#link);
+        const bound = this.#local.state.seriesOf(this.#link);
         const copy = bound?.at(action.number);
-        if (this.#port.checksInvariants && copy !== undefined)
+        if (this.#local.checksInvariants && copy !== undefined)
           assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
         if (copy?.place === null && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
-        const message = copy === undefined ? null : this.#port.outgoing.toForwarded(copy);
+        const message = copy === undefined ? null : this.#local.reader.toForwarded(copy);
         if (message === undefined) return action.number;
         if (message === null && copy !== undefined) {
           this.#readAhead();
@@ -126,13 +127,13 @@ export class LinkOutbox {
   }
 
   #readAhead(): void {
-    const series = this.#port.state.bound(this.#link);
+    const series = this.#local.state.seriesOf(this.#link);
     const copies: BoundCopy[] = [];
     for (let at = this.#head; at < this.#waiting.length && copies.length < recordsPerReadMax; at++) {
       const action = this.#waiting[at]!;
       const copy = action.type === 'sendBound' ? series?.at(action.number) : undefined;
       if (copy !== undefined) copies.push(copy);
     }
-    this.#port.outgoing.read(copies);
+    this.#local.reader.read(copies);
   }
 }

@@ -1,4 +1,12 @@
-import type { LinkOverflow } from '../../../links/link-port.ts';
+/**
+ * A queue that has missed topic messages from links because it was full. `broker` is the neighbour that sent the last
+ * of these messages.
+ */
+export interface LinkOverflow {
+  readonly queue: string;
+  readonly broker: string;
+  readonly messages: number;
+}
 
 /** A queue stays in the list for this long after it has last missed a message. */
 const reportedMs = 600_000;

@@ -1,7 +1,7 @@
 import { forwardQueueName, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
-import type { ReceivedTransfer } from '../../../links/link-port.ts';
+import type { ReceivedTransfer } from '../../../links/link-command.ts';
 import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../../links/received-series.ts';
 import type { SeriesId } from '../../../links/series-id.ts';
 import type { Refusal } from '../../../model/requests.ts';
@@ -29,7 +29,7 @@ function mayShareLanes({ message }: ReceivedTransfer, { addressees }: PricedMess
  * temporary queue is `gone`. A topic message or a reply names its receiving brokers in `to`; for a queue's message that
  * list is empty.
  *
- * A transfer takes these steps. The link asks `refusalOf`, which needs no routing. `MasterIncomingPort` routes the
+ * A transfer takes these steps. The link asks `refusalOf`, which needs no routing. `TransferWriter` routes the
  * message, asks `staysAtSender`, proposes the entry, and calls `noteProposed`.
  *
  * Invariant: no message overtakes an earlier one of its lane that was refused for lack of room. For example, a full
@@ -48,6 +48,10 @@ export class TransferAdmission {
     return this.#context.limits.refusalOfReceived({ destination, size, addressees: onlyHere });
   }
 
+  /**
+   * The first check of a received message. Returns the reason for refusing it, or null. After null, `staysAtSender` may
+   * still refuse the message.
+   */
   refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {
     const limit = this.findLimit({ destination, size: headerBlock.length + body.length });
     if (limit?.code === 'too-large') return 'message';
@@ -56,6 +60,7 @@ export class TransferAdmission {
     return limit === null || to.length > 0 ? null : 'destination';
   }
 
+  /** Returns the shared lanes that these refusals have closed, for the answer to the sender. */
   sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
     return this.#closedLanes.listShared(series, refused);
   }

@@ -2,15 +2,12 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { isRenumbered, withExpiry } from '../../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
-import type { OutgoingPort, UnstoredMessage } from '../../../links/link-port.ts';
 import {
   readArrivedRedelivered,
   readMessage,
   readMessageOrigin,
   readOriginInQueue,
 } from '../../../model/read-message.ts';
-import type { LinkDropCause } from '../../../model/topic-drops.ts';
-import type { PublishedMessage } from '../../../protocol/messages.ts';
 import type { BoundCopy } from '../../../state/links/replicated-link-state.ts';
 import { deliveriesIn, returnedFlag } from '../../../state/messages/message-chunk.ts';
 import { findHome } from '../../../state/queues/dead-letter-origins.ts';
@@ -21,19 +18,14 @@ import { MasterRecordReader, recordNotRead, recordUnreadable } from '../../messa
 const pathBrokersMax = 32;
 
 /**
- * Gives the links the messages that they send. There are two kinds, which share no state:
+ * Builds the messages that a link sends. A message is *bound* to the link by then: it has left its queue, and has a
+ * number in the link's series. The replicated state has only its log position, so its headers and body must be read
+ * from the log.
  *
- * - The links fetch a *stored* message. The replicated state has only its log position, so this takes three steps. For
- *   example, a link wants to send the message at position 70. `toForwarded` returns null, and the link calls `read`.
- *   The log then delivers the record to `handleRecords`. In the next turn, `toForwarded` returns the message.
- * - A topic message that is *not stored* is pushed to the links when it is published (`sendPublished`).
+ * For example, a link wants to send the message at position 70. `toForwarded` returns null, and the link calls `read`.
+ * The log then delivers the record to `handleRecords`. In the next turn, `toForwarded` returns the message.
  */
-export class MasterOutgoingPort implements OutgoingPort {
-  /**
-   * Takes each non-stored message for other brokers. Until `LinkPort.connect` replaces this function, no link is up,
-   * and the messages count as dropped.
-   */
-  sendUnstored = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
+export class TransferReader {
   readonly #context: MasterContext;
   /** The records that `read` has requested, until `toForwarded` takes them. */
   readonly #records: MasterRecordReader;
@@ -96,6 +88,7 @@ export class MasterOutgoingPort implements OutgoingPort {
     return wasReturned || mayBeForgotten || readArrivedRedelivered(message) || isRenumbered(forward.to);
   }
 
+  /** Starts to read the records of these messages from the log. The broker runs another turn when they have arrived. */
   read(copies: readonly BoundCopy[]): void {
     this.#records.request(copies.map(({ position }) => position));
   }
@@ -103,42 +96,5 @@ export class MasterOutgoingPort implements OutgoingPort {
   /** Receives the records that `read` has requested from the log. */
   handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
-  }
-
-  /**
-   * Hands a non-stored topic message to the links. Null: no other broker wants it. Call it directly after the message
-   * was added to the `TopicDistribution`, which sends it to this broker's own nodes. The links hold the message back
-   * until that has ended, and learn the outcome from its `state`:
-   *
-   *   distribution   `isComplete` of the result   state
-   *   running        false                        `pending`
-   *   ended          true                         `ready`: the links send it
-   *   ended          false                        `void`: the producer's node has lost its lease, and publishes the
-   *                                               message again if it returns
-   *
-   * The caller must therefore set `isComplete` in the same call in which the distribution completes the message, before
-   * any link asks for the state (`TopicReceiver.flush`).
-   */
-  sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
-    const { state, proposer, distribution } = this.#context;
-    const { links } = state;
-    // The number for each broker is 0, because only stored messages are numbered.
-    const to = links.brokersFor(destination).map((broker) => [broker, 0] as const);
-    if (to.length === 0) return null;
-    const number = distribution.last;
-    const result = { isComplete: false };
-    this.sendUnstored({
-      message: { destination, timestampMs, ...message, path: [links.self.broker], origin: links.origin, to },
-      after: proposer.position,
-      state: () => {
-        if (result.isComplete) return 'ready';
-        return number > distribution.completed ? 'pending' : 'void';
-      },
-    });
-    return result;
-  }
-
-  countDropped({ destination, to }: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void {
-    for (const [broker] of to) this.#context.options.onTopicDrop(destination, cause, broker);
   }
 }

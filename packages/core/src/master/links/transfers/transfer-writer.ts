@@ -2,25 +2,22 @@ import { isNamedQueue, isTopic } from '@lockstep/kernel';
 
 import { withoutOldExpiry } from '../../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
-import type { IncomingPort, LinkOverflow, ReceivedTransfer } from '../../../links/link-port.ts';
-import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../../links/received-series.ts';
-import type { SeriesId } from '../../../links/series-id.ts';
+import type { ReceivedTransfer } from '../../../links/link-command.ts';
 import { enqueueCommand } from '../../../model/commands/encoder.ts';
 import { commandType, commandVersion } from '../../../model/commands/format.ts';
 import { receiveMessageCommand } from '../../../model/commands/links.ts';
 import { encodeNotedRoute } from '../../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../../model/features.ts';
 import { RecentSet } from '../../../model/recent-set.ts';
-import type { Refusal } from '../../../model/requests.ts';
 import { toTopicDelivery } from '../../../protocol/to-topic-delivery.ts';
 import { originOf } from '../../../state/queues/dead-letter-origins.ts';
 import type { PricedMessage } from '../../limits/net-cost.ts';
 import type { MasterContext } from '../../master-context.ts';
 import type { LocalCapacityTracker } from '../demand/local-capacity-tracker.ts';
-import { IncomingUnstored } from '../topics/incoming-unstored.ts';
+import type { UnstoredMessages } from '../topics/unstored-messages.ts';
 import { LinkOverflows } from './link-overflows.ts';
-import { TransferAdmission } from './transfer-admission.ts';
-import type { MasterOutgoingPort } from './transfer-reader.ts';
+import type { LinkOverflow } from './link-overflows.ts';
+import type { TransferAdmission } from './transfer-admission.ts';
 
 /**
  * The capacity of `#overtaken`. If that set has forgotten a message, and the message is refused again, the topic's
@@ -31,12 +28,12 @@ const noQueues: readonly string[] = [];
 
 /**
  * Writes the messages that arrive over links to the log. `TransferAdmission` decides which of them are refused, and
- * `IncomingUnstored` takes the topic messages that need no entry.
+ * `UnstoredMessages` takes the topic messages that need no entry.
  *
  * Invariant: each transfer becomes an entry, even if it is refused. The entry then only uses up the transfer's number,
  * and the sender keeps the message. If a method returns false, the link must offer the same message again later.
  */
-export class MasterIncomingPort implements IncomingPort {
+export class TransferWriter {
   readonly #context: MasterContext;
   readonly #capacity: LocalCapacityTracker;
   readonly #now: () => number;
@@ -44,39 +41,32 @@ export class MasterIncomingPort implements IncomingPort {
   readonly #overflows: LinkOverflows;
   /** The topic messages that were refused for their size, by topic, origin and number. */
   readonly #overtaken = new RecentSet<string>(overtakenMax);
-  readonly unstored: IncomingUnstored;
+  readonly #unstored: UnstoredMessages;
 
-  constructor(context: MasterContext, capacity: LocalCapacityTracker, outgoing: MasterOutgoingPort, now: () => number) {
+  constructor(
+    context: MasterContext,
+    admission: TransferAdmission,
+    capacity: LocalCapacityTracker,
+    unstored: UnstoredMessages,
+    now: () => number,
+  ) {
     this.#context = context;
     this.#capacity = capacity;
     this.#now = now;
-    this.#admission = new TransferAdmission(context);
+    this.#admission = admission;
     this.#overflows = new LinkOverflows(context.options.monotonicMs);
-    this.unstored = new IncomingUnstored(context, outgoing);
+    this.#unstored = unstored;
   }
 
+  /** The full queues that have missed a topic message from a link within the last ten minutes. */
   get overflows(): readonly LinkOverflow[] {
     return this.#overflows.list();
   }
 
-  /** Returns the limit that would now refuse such a message for this broker itself; null: none. */
-  findLimit(message: { destination: string; size: number }): Refusal | null {
-    return this.#admission.findLimit(message);
-  }
-
   /**
-   * Returns why a transfer is refused, without proposing anything; null: no reason is known so far. `gone`: its
-   * destination was deleted for good. `message`: this one message is too large. `destination`: there is no room at
-   * present.
+   * The present subscribers of topics in that virtual host may have missed messages of another broker. Each gets
+   * `gap:true` with its first message that was sent at `fromMs` or later. False: the log accepts nothing now.
    */
-  refusalOf(message: ForwardedMessage): TransferRefusal | null {
-    return this.#admission.refusalOf(message);
-  }
-
-  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
-    return this.#admission.sharedRefusals(series, refused);
-  }
-
   reportGap(host: string, fromMs: number): boolean {
     const { options, proposer } = this.#context;
     if (!hasFeature(options, 'linkGaps')) return true;
@@ -88,22 +78,14 @@ export class MasterIncomingPort implements IncomingPort {
       out.text(host);
       out.number(Math.max(0, Math.floor(sentFromMs)));
     });
-    if (position !== null) this.unstored.noteStored(position);
+    if (position !== null) this.#unstored.noteStored(position);
     return position !== null;
-  }
-
-  deliverUnstored(message: ForwardedMessage): void {
-    this.unstored.deliver(message);
-  }
-
-  relayUnstored(message: ForwardedMessage): void {
-    this.unstored.relay(message);
   }
 
   /**
    * Proposes the entry for one transfer, which stores the message or records its refusal. False: offer it again later.
    *
-   * `received.refusal` is the earlier result of `refusalOf`. A transfer without one can still be refused here.
+   * `received.refusal` is the earlier result of `TransferAdmission.refusalOf`. A transfer without one can still be refused here.
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
@@ -149,7 +131,7 @@ export class MasterIncomingPort implements IncomingPort {
     const { router } = this.#context;
     const { destination, timestampMs } = message;
     // Earlier topic messages that needed no entry must enter the log first, or this stored one could overtake them.
-    if (router.isRouteUncertain(destination) || !this.unstored.logUnconfirmed()) return null;
+    if (router.isRouteUncertain(destination) || !this.#unstored.logUnconfirmed()) return null;
     // The selectors need a message in the form of a delivery. It has no id yet, so its numbers are 0.
     const delivery = toTopicDelivery(0, 0, { stored: 0, destination, timestampMs, message });
     const brokers = message.to.map(([broker]) => broker);
@@ -183,7 +165,7 @@ export class MasterIncomingPort implements IncomingPort {
     if (refusal === 'message') this.#noteOvertaken(transfer.message);
     if (refusal !== null) return true;
     if (isTopic(destination)) {
-      this.unstored.noteStored(position);
+      this.#unstored.noteStored(position);
       for (const queue of missedQueues) this.#overflows.count(queue, transfer.series.broker);
       router.reportMissed();
     } else {

@@ -1,0 +1,196 @@
+import type { LogPosition } from '@lockstep/kernel';
+
+import { ownFounding } from '../../links/founding.ts';
+import { nextIncarnation } from '../../links/series-id.ts';
+import type { LinkedBroker } from '../../links/series-id.ts';
+import type { LinkEntry } from '../../model/commands/links.ts';
+import type { LinkChanges, ReplicatedLinkState } from '../../state/links/replicated-link-state.ts';
+import type { MasterContext } from '../master-context.ts';
+import { LocalCapacityTracker } from './demand/local-capacity-tracker.ts';
+import { LocalDemandTracker } from './demand/local-demand-tracker.ts';
+import { LinkProposer } from './link-proposer.ts';
+import { QueueBinder } from './queues/queue-binder.ts';
+import type { RemoteDemand } from './queues/remote-demand.ts';
+import { MasterForwards } from './topics/master-forwards.ts';
+import { countIfUnreachable } from './topics/unreachable-replies.ts';
+import { UnstoredMessages } from './topics/unstored-messages.ts';
+import type { UnstoredMessage } from './topics/unstored-messages.ts';
+import { TransferAdmission } from './transfers/transfer-admission.ts';
+import { TransferReader } from './transfers/transfer-reader.ts';
+import { TransferWriter } from './transfers/transfer-writer.ts';
+
+/**
+ * This broker as its links see it: its identity, and the parts that work on its dispatcher, its limits and its log. It
+ * exists only on the master, from the time when the first link asks for it, so a broker without links has no cost.
+ *
+ * For example, a message waits in /queue/orders at Paris, and a worker subscribes to that queue at Lyon. The link
+ * numbers its messages, and has reached 6.
+ *
+ *   at Lyon   `demand`, `capacity`    report the worker. The link announces it to Paris, and grants credit.
+ *   at Paris  `binder`                lets the link compete like a consumer, and proposes to bind the message to it.
+ *   at Paris  `state`                 shows the message as number 7, once that entry is committed.
+ *   at Paris  `reader`                reads the message from the log, and the link sends it.
+ *   at Lyon   `admission`, `writer`   check the limits, and propose the entry that stores the message.
+ *   at Lyon   `state`                 shows number 7 as received. The link confirms it.
+ *   at Paris  `propose`               logs the confirmation, which deletes the message there.
+ *
+ * A stored topic message takes `forwards` instead of `binder`, and needs no credit. One that is not stored takes
+ * `unstored`, and gets neither a number nor a confirmation.
+ *
+ * Invariant: the links act only on what is committed. Proposing tells them only whether the log has accepted an entry,
+ * and they see its effect in `state` in a later turn. If the entry is lost with the mastership, the next master
+ * continues from `state`.
+ */
+export class LocalBroker {
+  /** What the log has committed about links. The links change it only through `propose` and the parts below. */
+  readonly state: ReplicatedLinkState;
+  readonly proposer: LinkProposer;
+  readonly demand: LocalDemandTracker;
+  readonly capacity: LocalCapacityTracker;
+  readonly binder: QueueBinder;
+  readonly forwards: MasterForwards;
+  readonly reader: TransferReader;
+  readonly admission: TransferAdmission;
+  readonly writer: TransferWriter;
+  readonly unstored: UnstoredMessages;
+  /**
+   * The log position at which this object began: that of the mastership's first entry, or of the first entry after the
+   * previous one was closed. Other brokers use it to tell newer announcements of demand from older ones.
+   */
+  readonly startPosition: number;
+  /** See `BrokerOptions.checksInvariants`. */
+  readonly checksInvariants: boolean;
+  /** The logical broker's time, in milliseconds since the epoch. */
+  readonly now: () => number;
+  isClosed = false;
+  readonly #context: MasterContext;
+  /** The incarnation for which `identify` has proposed a successor; null: it has proposed none. */
+  #replacedIncarnation: number | null = null;
+  /**
+   * The broker's first incarnation, if this object has proposed it; else 0. It stands in for the `Founding` in the log,
+   * which a new cluster can write only once its feature level has risen.
+   */
+  #firstIncarnation = 0;
+
+  /** `now`: see `Timekeeping.steadyMs`. */
+  constructor(context: MasterContext, startPosition: number, now: () => number) {
+    const { state, topicDispatcher, options } = context;
+    this.#context = context;
+    this.startPosition = startPosition;
+    this.checksInvariants = options.checksInvariants;
+    this.now = now;
+
+    // While it applies entries, the state notes here what the parts must react to.
+    const changes: LinkChanges = { late: [], missed: [], refused: [], topics: new Set() };
+    state.links.changes = changes;
+    state.temporaryQueues.onDropped = (queue) => countIfUnreachable(context, queue);
+
+    this.proposer = new LinkProposer(context);
+    this.state = state.links;
+    this.demand = new LocalDemandTracker(context);
+    this.capacity = new LocalCapacityTracker(context, this.demand.patterns);
+    this.binder = new QueueBinder(context, this.proposer, changes, this.demand.patterns);
+    this.forwards = new MasterForwards(context, this.proposer, changes);
+    this.reader = new TransferReader(context);
+    this.admission = new TransferAdmission(context);
+    this.unstored = new UnstoredMessages(context);
+    this.writer = new TransferWriter(context, this.admission, this.capacity, this.unstored, now);
+    topicDispatcher.outgoing = this.unstored;
+  }
+
+  /** Lets the dispatcher offer messages to the links. `send` gets each non-stored topic message for other brokers. */
+  connect(remoteDemand: RemoteDemand, send: (unstored: UnstoredMessage) => void): void {
+    this.unstored.send = send;
+    this.binder.connect(remoteDemand);
+  }
+
+  close(): void {
+    const { state, topicDispatcher } = this.#context;
+    this.isClosed = true;
+    if (this.forwards.converted !== null) this.forwards.converted.isClosed = true;
+    this.capacity.close();
+    this.demand.close();
+    topicDispatcher.outgoing = null;
+    state.links.changes = null;
+    state.temporaryQueues.onDropped = null;
+    this.binder.close();
+  }
+
+  /**
+   * Returns the identity under which other brokers know this one: its id, which the caller passes as `broker`, and its
+   * *incarnation*. That number rises when the broker loses data, so that others do not mistake its new messages for old
+   * ones. If the log lacks the identity, the call proposes it and returns null; call again in a later turn.
+   */
+  identify(broker: string): LinkedBroker | null {
+    const { self, numberOffset } = this.#context.state.links;
+    const hasIdentity = self.broker === broker && self.incarnation > 0;
+    // If a repair of the log was interrupted, the broker needs a new incarnation even though it has an identity. That
+    // entry finishes the repair (`LinkRecovery`).
+    const isRepairUnfinished = numberOffset !== 0;
+    if (hasIdentity && !isRepairUnfinished) return self;
+
+    const isProposed = this.#replacedIncarnation === self.incarnation;
+    if (isProposed) return null;
+    const successor = { broker, incarnation: nextIncarnation(self.incarnation, this.now()) };
+    const isAccepted = this.propose({ type: 'setIncarnation', after: self.incarnation, self: successor });
+    if (!isAccepted) return null;
+    this.#replacedIncarnation = self.incarnation;
+    if (self.incarnation === 0) {
+      this.#firstIncarnation = successor.incarnation;
+      this.forwards.noteFounding({ name: ownFounding, incarnation: successor.incarnation, through: 0 });
+    }
+    return null;
+  }
+
+  /**
+   * The incarnation with which this broker began on empty data. Other brokers conclude from it that demand with an
+   * earlier incarnation came from a former cluster with the same id. It is 0 if that incarnation is unknown, or if the
+   * broker continues other data after an import, a restore or a repair.
+   *
+   * Read it only once, after `identify` has succeeded. The value falls to 0 as soon as an import begins. Links that
+   * read it again would act on that change before the import has brought all its subscriptions.
+   */
+  get foundedAs(): number {
+    const { links, messages } = this.#context.state;
+    // The offsets jump when a broker takes over the data of another history: by an import, a restore or a repair.
+    if (messages.streams.offsets.jumps.length > 0) return 0;
+    return links.foundings.get(ownFounding)?.incarnation ?? this.#firstIncarnation;
+  }
+
+  /**
+   * Proposes an incarnation above `known`, which a neighbour has reported for this broker. The links must then `close`
+   * this object, and start again under the new incarnation. False: the log accepts nothing now.
+   */
+  renewIncarnation(known: number): boolean {
+    return this.proposer.proposeRenewal(nextIncarnation(known, this.now()));
+  }
+
+  /** Proposes an entry about links. False: the log accepts nothing now, and nothing has happened. */
+  propose(entry: LinkEntry): boolean {
+    if (!this.proposer.propose(entry)) return false;
+    const addsInterest = entry.type === 'interests' && entry.changes.some(({ interest }) => interest !== null);
+    if (addsInterest) this.unstored.noteInterest(this.#context.proposer.position);
+    return true;
+  }
+
+  // The mastership calls the following methods.
+
+  handlePolicyChange(): void {
+    this.demand.updateRetained();
+  }
+
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.reader.handleRecords(positions, records);
+    this.forwards.converted?.records.read(positions, records);
+  }
+
+  beforeDispatch(): void {
+    if (!this.isClosed) this.forwards.flush();
+    this.binder.applyChanges();
+  }
+
+  afterDispatch(): void {
+    if (this.checksInvariants) this.#context.state.links.checkInvariants(this.#context.state.applied);
+    this.binder.bindDispatched();
+  }
+}

@@ -1,0 +1,145 @@
+import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import { copyMessage } from '../../../model/copy-bytes.ts';
+import type { LinkDropCause } from '../../../model/topic-drops.ts';
+import type { PublishedMessage } from '../../../protocol/messages.ts';
+import type { MasterContext } from '../../master-context.ts';
+import { retainUnstored } from '../../streams/retain-unstored.ts';
+
+/** A topic message that does not go through the log, on its way to other brokers. Nobody changes its bytes. */
+export interface UnstoredMessage {
+  readonly message: ForwardedMessage;
+  /** The message's place among the stored messages: it follows those up to this log position, and precedes the rest. */
+  readonly after: number;
+  /**
+   * Whether the message may leave.
+   *
+   * - `pending`: not yet, because this broker is still distributing it, or applying the stored messages before it.
+   * - `ready`: it may leave.
+   * - `void`: never. Its producer's node has lost its lease, and publishes the message again if it returns.
+   */
+  readonly state: () => 'pending' | 'ready' | 'void';
+}
+
+/**
+ * The topic messages that pass links without being stored in the log. Those of local producers leave through
+ * `sendPublished`. Those from links go to local subscribers (`deliver`), and on to further brokers (`relay`).
+ *
+ * Invariant: stored and non-stored messages reach a subscriber in the order in which the link has brought them. Suppose
+ * that a link brings the stored message S1, the non-stored message N, and the stored message S2:
+ *
+ * - S1 is proposed at position 40. Each node of this broker delivers it when it applies that entry.
+ * - N goes to the nodes at once, through the `TopicDistribution`, and would overtake S1. So it names position 40
+ *   (`#lastStoredPosition`) as the entry that must come before it.
+ * - S2 could overtake N at a node that has not confirmed N (`#lastUnstoredNumber`). So the master first writes the
+ *   unconfirmed messages to the log, and proposes S2 after them.
+ */
+export class UnstoredMessages {
+  /**
+   * Takes each non-stored message for other brokers, in order. Until `LocalBroker.connect` replaces this function, no link is
+   * up, and the messages count as dropped.
+   */
+  send = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
+  readonly #context: MasterContext;
+  /** The log position of the last received topic message that is stored. */
+  #lastStoredPosition = 0;
+  /** The number in the `TopicDistribution` of the last received topic message that is not stored. */
+  #lastUnstoredNumber = 0;
+  /** The log position of the last new interest. */
+  #lastInterestPosition = 0;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Notes the log position of a new interest. Non-stored messages that arrive later are delivered only after that
+   * entry, because a client here may reply to them on the interest's topic.
+   */
+  noteInterest(position: number): void {
+    this.#lastInterestPosition = position;
+  }
+
+  /** Call it before a stored topic message is proposed. False: the log accepts nothing now, so that message waits. */
+  logUnconfirmed(): boolean {
+    const { distribution } = this.#context;
+    return this.#lastUnstoredNumber <= distribution.completed || distribution.logIncomplete();
+  }
+
+  /** Call it when a stored topic message has been proposed at that position. */
+  noteStored(position: number): void {
+    this.#lastStoredPosition = position;
+  }
+
+  /** Gives a topic message that is not stored to this broker's subscribers. */
+  deliver({ destination, timestampMs, ...message }: ForwardedMessage): void {
+    const { advisories, topicDispatcher, distribution, streams, options, state } = this.#context;
+    const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
+    const publication = { type: 'publish', ...received } as const;
+    const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
+    if (options.isWitnessFull()) {
+      // The log must not grow, and this message cannot be refused. So only the attached nodes get it, unless it would
+      // overtake an earlier one.
+      const isInOrder = distribution.completed === distribution.last && after <= state.applied;
+      if (isInOrder) topicDispatcher.publish(publication);
+      else options.onTopicDrop(destination, 'link-full', state.links.self.broker);
+    } else distribution.add(publication, after);
+    this.#lastUnstoredNumber = distribution.last;
+
+    // The topic's own stream may still store the message. All other streams that collect the topic get a gap.
+    const isRetained = retainUnstored(this.#context, destination, timestampMs, message);
+    streams.noteMissed(destination, isRetained);
+  }
+
+  /** Passes a topic message that is not stored on to the further brokers that it names. */
+  relay(message: ForwardedMessage): void {
+    const { state } = this.#context;
+    const { destination, path } = message;
+    const to = message.to.filter(([broker]) => !state.links.isExcluded(destination, broker, path));
+    if (to.length === 0) return;
+    const after = this.#lastStoredPosition;
+    this.send({
+      message: { ...message, ...copyMessage(message), to },
+      after,
+      // The earlier stored messages are in the forward queues only when their entries are applied.
+      state: () => (after > state.applied ? 'pending' : 'ready'),
+    });
+  }
+
+  /**
+   * Hands a non-stored topic message to the links. Null: no other broker wants it. Call it directly after the message
+   * was added to the `TopicDistribution`, which sends it to this broker's own nodes. The links hold the message back
+   * until that has ended, and learn the outcome from its `state`:
+   *
+   *   distribution   `isComplete` of the result   state
+   *   running        false                        `pending`
+   *   ended          true                         `ready`: the links send it
+   *   ended          false                        `void`: the producer's node has lost its lease, and publishes the
+   *                                               message again if it returns
+   *
+   * The caller must therefore set `isComplete` in the same call in which the distribution completes the message, before
+   * any link asks for the state (`TopicReceiver.flush`).
+   */
+  sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
+    const { state, proposer, distribution } = this.#context;
+    const { links } = state;
+    // The number for each broker is 0, because only stored messages are numbered.
+    const to = links.brokersFor(destination).map((broker) => [broker, 0] as const);
+    if (to.length === 0) return null;
+    const number = distribution.last;
+    const result = { isComplete: false };
+    this.send({
+      message: { destination, timestampMs, ...message, path: [links.self.broker], origin: links.origin, to },
+      after: proposer.position,
+      state: () => {
+        if (result.isComplete) return 'ready';
+        return number > distribution.completed ? 'pending' : 'void';
+      },
+    });
+    return result;
+  }
+
+  /** Counts a non-stored message as missed by each broker that it is addressed to. */
+  countDropped({ destination, to }: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void {
+    for (const [broker] of to) this.#context.options.onTopicDrop(destination, cause, broker);
+  }
+}
