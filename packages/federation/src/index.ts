@@ -1,7 +1,7 @@
 /**
  * The far side of a link. `LinkConnection` reads and writes the frames that two Lockstep brokers exchange, and `Bridge`
- * plays such a broker in front of another product. Both take and return the `LinkMessage`s of `core`, which decides what
- * a link sends. docs/internals/federation.md follows a message through both packages.
+ * plays such a broker in front of another product. Both take and return the `LinkMessage`s of `core`, which decides
+ * what a link sends. docs/internals/federation.md follows a message through both packages.
  */
 export { Bridge } from './bridge/bridge.ts';
 export type { BridgeOptions } from './bridge/bridge.ts';

@@ -15,8 +15,14 @@ export interface ReleasedMessages<T> {
 }
 
 /**
- * The sender's side of a series, as a part of the replicated state: it maps numbers to messages. A bound message is
- * delivered to no other consumer. It is released only after the receiver has committed its answer.
+ * The sender's side of a *series*: the consecutive numbers that a link gives to its messages. It is a part of the
+ * replicated state. A message with a number is *bound*: it has left its queue, and no consumer gets it. It is *settled*
+ * when the receiver's answer for it is committed here.
+ *
+ * For example, the messages A, B and C are bound as 5, 6 and 7. The receiver answers "up to 6, and 6 is refused".
+ * `settle` then reports A as `gone` and B as `back`, and only C stays bound.
+ *
+ * Invariant: exactly the numbers from `settled + 1` to `last` are bound, and each message is released once.
  */
 export class BoundSeries<T> {
   readonly id: SeriesId;

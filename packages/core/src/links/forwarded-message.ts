@@ -1,3 +1,13 @@
+/*
+ * The forms of a message on its way to other brokers.
+ *
+ * A queue's message goes to one neighbour. A topic's message is *addressed*: it names each broker that must get it,
+ * with a number by which that broker recognizes a repetition. The broker that has published it, its *origin*, assigns
+ * these numbers. Until a link takes the message, it waits in the *forward queue* of each addressed broker.
+ *
+ * For example, Nice publishes a message for Paris and Lyon, and reaches Lyon through Paris. The link carries one
+ * `ForwardedMessage` with `to` [paris 7, lyon 3] and `path` [nice]. Paris passes it on with [lyon 3] and [nice, paris].
+ */
 import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
@@ -77,6 +87,7 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly destination: string;
   /** When the first broker accepted the message, by its wall clock, in milliseconds since the epoch. */
   readonly timestampMs: number;
+  /** A byte of the wire protocol's own, such as the STOMP version of `headerBlock`. `core` only passes it on. */
   readonly envelope: number;
   /** The sender's header lines, as the first broker received them. */
   readonly headerBlock: Uint8Array;
@@ -104,8 +115,8 @@ export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: nu
 }
 
 /**
- * Removes the expiry time of a received dead letter. Versions up to 0.2.0 do not mark dead letters, so each message for
- * a dead letter queue counts as one.
+ * Removes the expiry time of a received dead letter, which must not expire again. A message for a dead letter queue
+ * counts as one even if the sender has not marked it.
  */
 export function withoutOldExpiry(
   message: ForwardedMessage,

@@ -1,7 +1,11 @@
 /**
- * A note that a broker was set up with empty data (ADR 0055). The state has such a note for this broker itself. It also
- * has one for each forward queue whose broker has returned with empty data, while the queue keeps messages for that
- * broker's former cluster.
+ * A note that a broker was set up with empty data (ADR 0055), as a new cluster under its old id. A broker's
+ * *incarnation* is a number that rises each time it loses data. The replicated state has two kinds of such notes:
+ *
+ * - One about this broker, which tells others its first incarnation.
+ * - One for each *forward queue*, in which topic messages wait for another broker, if that broker has returned empty.
+ *   For example, Lyon returns as incarnation 150 when this log is at position 900. The note for /forward/lyon then has
+ *   these two numbers, and the older messages are kept in case Lyon's former data comes back.
  */
 export interface Founding {
   /** The forward queue, or `ownFounding`. */
@@ -12,6 +16,7 @@ export interface Founding {
   readonly through: number;
 }
 
+/** The name of the note about this broker. No queue has that name. */
 export const ownFounding = '';
 
 export function setFounding(foundings: Map<string, Founding>, founding: Founding): void {

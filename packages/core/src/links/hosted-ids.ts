@@ -7,7 +7,10 @@ import type { SeriesId } from './series-id.ts';
 
 const separator = '@';
 
-/** No two pairs of an id and a host have the same result, whatever the id contains. */
+/**
+ * Returns `lyon@shop` for the id `lyon` in the host `shop`, and `lyon@` in the default host. No two pairs of an id and
+ * a host have the same result, whatever the id contains.
+ */
 export function idInHost(id: string, host: string): string {
   return id + (hostMarkOf(host) || separator);
 }
@@ -22,7 +25,7 @@ export function idWithoutHost(id: string): string {
   return isHostedId(id) ? id.slice(0, id.lastIndexOf(separator)) : id;
 }
 
-/** Like `idInHost`, but the default host keeps the keys of earlier versions. */
+/** Like `idInHost`, but an ordinary id in the default host stays as it is, because stored data has such keys. */
 export function keyInHost(id: string, host: string): string {
   return host === defaultHost && !isHostedId(id) ? id : idInHost(id, host);
 }

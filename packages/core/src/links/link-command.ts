@@ -4,17 +4,23 @@ import type { RemoteInterest } from './remote-interests.ts';
 import type { LinkedBroker, SeriesId } from './series-id.ts';
 
 /**
- * An entry that a link proposes to its broker's log. docs/internals/federation.md defines when each takes effect. `M`:
- * the type of a message in flight.
+ * An entry that a link proposes to its broker's log. `M`: the type of a message in flight.
+ *
+ * A link numbers its messages, and these numbers form a *series*. A message with a number is *bound* to the link. The
+ * sender logs `openSeries`, and the receiver `beginReceived`. For each message, the receiver then logs `takeOver`, and
+ * the sender logs the answer with `settleSeries`. An entry that is repeated or outdated has no effect.
  */
 export type LinkCommand<M = ForwardedMessage> =
+  /** Sender: the link gets a series for that receiver. */
   | { readonly type: 'openSeries'; readonly link: string; readonly peer: LinkedBroker }
+  /** Sender: deletes the messages up to `upTo`, and returns the refused ones to their queues. */
   | {
       readonly type: 'settleSeries';
       readonly series: SeriesId;
       readonly upTo: number;
       readonly refused: readonly RefusedNumber[];
     }
+  /** Sender: like `settleSeries`, but the messages above `received` return too, and the series is gone. */
   | {
       readonly type: 'endSeries';
       readonly series: SeriesId;
@@ -26,9 +32,13 @@ export type LinkCommand<M = ForwardedMessage> =
        */
       readonly isDoubtful?: boolean;
     }
+  /** Sender: the link is down, so its bound topic messages may take another link as well. */
   | { readonly type: 'reroute'; readonly series: SeriesId }
+  /** Receiver: this series replaces the earlier ones of its link. */
   | { readonly type: 'beginReceived'; readonly series: SeriesId }
+  /** Receiver: it accepts no further number of the series. */
   | { readonly type: 'endReceived'; readonly series: SeriesId }
+  /** Receiver: stores the message, or records its refusal. `settled`: the sender has the answers up to there. */
   | {
       readonly type: 'takeOver';
       readonly series: SeriesId;
@@ -36,17 +46,18 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly settled: number;
       readonly refusal: TransferRefusal | null;
       /**
-       * The transfer is a retry, which opens its closed lane again (`ClosedLanes`). Undefined: the sender is a
-       * bridge, which marks no retries. The field is not written to the log.
+       * The transfer is the sender's next attempt after a refusal, and ends the refusals of its successors
+       * (`ClosedLanes`). Undefined: the sender is a bridge to another product, which marks no retries. The field is not
+       * written to the log.
        */
       readonly isRetry?: boolean | undefined;
       readonly message: M;
     };
 
-/** A message of another broker's series, together with the result of `TransferAdmission.refusalOf` for it. */
+/** A message that has arrived in another broker's series, with this broker's decision about it. */
 export type ReceivedTransfer = Extract<LinkCommand, { type: 'takeOver' }>;
 
-/** A log entry that starts an interest or (`interest` null) ends it. */
+/** Starts an *interest*, the logged demand of another broker for a topic, or ends it (`interest` null). */
 export interface InterestChange {
   readonly destination: string;
   readonly broker: string;

@@ -11,7 +11,10 @@ export interface LinkFilterOptions {
   readonly exclude: readonly string[];
 }
 
-/** Decides which destinations may use a link, in either direction. */
+/**
+ * Decides which destinations may use a link, in either direction. For example, with `include` /topic/news.> and
+ * `exclude` /topic/news.draft, /topic/news.sport passes, and neither /topic/news.draft nor /queue/jobs does.
+ */
 export class LinkFilter {
   readonly host: string;
   readonly options: LinkFilterOptions;
@@ -28,7 +31,10 @@ export class LinkFilter {
     this.#exclude = parse(exclude);
   }
 
-  /** A pattern passes if some of its destinations do. Each message is checked again by its own destination. */
+  /**
+   * `canonical`: a name or pattern with the mark of its virtual host. A pattern passes if some of its destinations do.
+   * Each message is checked again by its own destination.
+   */
   passes(canonical: string): boolean {
     if (hostOf(canonical) !== this.host) return false;
     if (this.#include.length + this.#exclude.length === 0) return true;

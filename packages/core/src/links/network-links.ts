@@ -7,7 +7,7 @@ import type { LinkFilterOptions } from './link-filter.ts';
 export interface LinkExit {
   readonly peer: string;
   readonly filter: LinkFilterOptions;
-  /** The `networkTTL` of the sending broker. */
+  /** The `networkTTL` of the sending broker: the most hops that a message may travel from there. */
   readonly ttl: number;
 }
 
@@ -49,55 +49,64 @@ export const linkListKeyOf = ({ kind, name, host }: Omit<LinkList, 'exits'>): st
   JSON.stringify(kind === 'own' ? name : [host, name]);
 
 /**
- * The links of all brokers in the network, with their filters. A link stays in the list while it is down. Otherwise a
- * failure of the only link that admits a topic would look as if filters stopped the topic.
+ * The links of all brokers in the network, with their filters. They answer one question: over which of this broker's
+ * links could a topic's message reach another broker? A *way* is such a chain of links.
+ *
+ * For example, Nice has the link `direct` to Lyon, which excludes /topic/prices, and the link `hub` to Paris. Paris has
+ * announced a link to Lyon. `linksTo` Lyon is then [direct, hub] for /topic/news, and [hub] for /topic/prices.
+ *
+ * Invariant: a link stays in the list while it is down. Otherwise a failure of the only link that admits a topic would
+ * look as if filters stopped the topic, and its messages would be dropped.
  */
 export class NetworkLinks {
   /** Rises with each change. */
   version = 0;
-  readonly #routes = new Map<string, LinkList>();
+  /** By `linkListKeyOf`. */
+  readonly #lists = new Map<string, LinkList>();
   /** The graph of each virtual host, cached until the next change. */
   readonly #graphs = new Map<string, Graph>();
 
   get all(): ReadonlyMap<string, LinkList> {
-    return this.#routes;
+    return this.#lists;
   }
 
+  /** This broker's links, one list for each. */
   get own(): readonly LinkList[] {
-    return [...this.#routes.values()].filter(({ kind }) => kind === 'own');
+    return [...this.#lists.values()].filter(({ kind }) => kind === 'own');
   }
 
   ofLink(name: string): LinkList | undefined {
-    return this.#routes.get(linkListKeyOf({ kind: 'own', name, host: '' }));
+    return this.#lists.get(linkListKeyOf({ kind: 'own', name, host: '' }));
   }
 
   ofBroker(name: string, host: string): LinkList | undefined {
-    return this.#routes.get(linkListKeyOf({ kind: 'announced', name, host }));
+    return this.#lists.get(linkListKeyOf({ kind: 'announced', name, host }));
   }
 
-  /** Returns false if nothing has changed. */
-  set(route: LinkList): boolean {
-    const known = this.#routes.get(linkListKeyOf(route));
-    const isGone = route.kind === 'own' && route.exits.length === 0;
-    if (isGone ? known === undefined : JSON.stringify(known) === JSON.stringify(route)) return false;
+  /** Adds, replaces or deletes a list. Returns false if nothing has changed. */
+  set(list: LinkList): boolean {
+    const known = this.#lists.get(linkListKeyOf(list));
+    const isGone = list.kind === 'own' && list.exits.length === 0;
+    if (isGone ? known === undefined : JSON.stringify(known) === JSON.stringify(list)) return false;
     this.version++;
     this.#graphs.clear();
-    this.#routes.set(linkListKeyOf(route), route);
+    this.#lists.set(linkListKeyOf(list), list);
     if (!isGone) return true;
+    // One of this broker's links is gone. Only the lists of the brokers that the remaining links reach are kept.
     const reached = new Set(this.own.filter(({ exits }) => exits.length > 0));
     for (const { host, exits } of reached)
       for (const next of exits.map(({ peer }) => this.ofBroker(peer, host))) if (next !== undefined) reached.add(next);
-    for (const [key, one] of this.#routes) if (!reached.has(one)) this.#routes.delete(key);
+    for (const [key, one] of this.#lists) if (!reached.has(one)) this.#lists.delete(key);
     return true;
   }
 
   /** Returns a copy in which these links of this broker have other filters. */
   withFilters(filters: ReadonlyMap<string, LinkFilter>): NetworkLinks {
     const copy = new NetworkLinks();
-    for (const route of this.#routes.values()) {
-      const filter = route.kind === 'own' ? filters.get(route.name) : undefined;
-      if (filter?.host !== route.host) copy.set(route);
-      else copy.set({ ...route, exits: route.exits.map((exit) => ({ ...exit, filter: filter.options })) });
+    for (const list of this.#lists.values()) {
+      const filter = list.kind === 'own' ? filters.get(list.name) : undefined;
+      if (filter?.host !== list.host) copy.set(list);
+      else copy.set({ ...list, exits: list.exits.map((exit) => ({ ...exit, filter: filter.options })) });
     }
     return copy;
   }
@@ -107,7 +116,10 @@ export class NetworkLinks {
     return this.#graphOf(host).hasFilters;
   }
 
-  /** False if, for some hop of the path, all known links between its two brokers stop the destination. */
+  /**
+   * False if, for some hop of the path, all known links between its two brokers stop the destination. `path` begins
+   * with a neighbour, and the hop to that neighbour is not checked.
+   */
   admits(destination: string, path: readonly string[]): boolean {
     if (path.length === 1) return true;
     const { into, hasFilters } = this.#graphOf(hostOf(destination));
@@ -160,7 +172,7 @@ export class NetworkLinks {
     if (known !== undefined) return known;
     const graph: Graph = { into: new Map(), unknown: new Set(), linksByBroker: new Map(), hasFilters: false };
     this.#graphs.set(host, graph);
-    for (const from of this.#routes.values())
+    for (const from of this.#lists.values())
       for (const { peer, filter, ttl } of from.host === host ? from.exits : []) {
         if (!graph.into.has(peer)) graph.into.set(peer, []);
         // A way that begins with another broker's link is one hop shorter than that broker's `networkTTL`, because that

@@ -89,7 +89,8 @@ export class ReceivedNumbers {
 
   /** Returns the index of the first range that begins above the number. */
   #indexAbove(number: number): number {
-    let [from, to] = [0, this.#ranges.length];
+    let from = 0;
+    let to = this.#ranges.length;
     while (from < to) {
       const middle = (from + to) >>> 1;
       if (this.#ranges[middle]![0] > number) to = middle;

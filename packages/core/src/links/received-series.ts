@@ -15,7 +15,10 @@ export interface RefusedNumber {
   readonly reason: TransferRefusal;
 }
 
-/** Refused transfers that hold up all topics of a full queue. The log does not record this. */
+/**
+ * Refused transfers that hold up all topics of a full queue, because that queue needs one order across its topics. The
+ * receiver tells the sender about them, and the log does not record them.
+ */
 export interface SharedRefusal {
   /** The topics and patterns that feed the queue. */
   readonly topics: readonly string[];
@@ -34,9 +37,12 @@ export interface SeriesProgress {
 }
 
 /**
- * The receiver's side of the series of one broker and link, as a part of the replicated state. It consists of a few
- * integers, however many messages were received. Number n is accepted only directly after n − 1 and in the entry that
- * stores or refuses its message. So each message is stored once, however often it is sent.
+ * The receiver's side of a *series*: the consecutive numbers that another broker gives to the messages of one link. It
+ * is a part of the replicated state, and consists of a few integers, however many messages were received.
+ *
+ * Invariant: number n is accepted only directly after n − 1, and in the log entry that stores or refuses its message.
+ * So each message is stored once, however often it is sent. For example, 5 is stored, and the connection breaks before
+ * the sender learns of that. It sends 5 and 6: the second 5 has no effect, and 6 is stored.
  */
 export class ReceivedSeries {
   #progress: SeriesProgress;
@@ -77,7 +83,7 @@ export class ReceivedSeries {
     return true;
   }
 
-  /** For a damaged log, which may lack the beginning of this series or the numbers before this one. */
+  /** Makes `number` the next one of that series. It is for a damaged log, which may lack the earlier entries. */
   skipTo(id: SeriesId, number: number): void {
     this.begin(id);
     const { ended, received } = this.#progress;

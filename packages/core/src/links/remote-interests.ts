@@ -3,13 +3,19 @@ import { hostOf } from '@lockstep/kernel';
 import { DemandTable } from './demand-table.ts';
 import { keyInHost } from './hosted-ids.ts';
 
-/** Orders the announcements of a broker's demand: incarnation, mastership, change. Compared from left to right. */
+/**
+ * Orders the announcements of a broker's demand, from left to right. `incarnation` rises when that broker loses data,
+ * `mastership` with each of its masters, and `change` with each change under one master.
+ */
 export type DemandStamp = readonly [incarnation: number, mastership: number, change: number];
 
 export function compareStamps(left: DemandStamp, right: DemandStamp): number {
   return left[0] - right[0] || left[1] - right[1] || left[2] - right[2];
 }
 
+/**
+ * An *interest*: another broker's demand for a topic, as this broker's log has it. It outlasts the link to that broker.
+ */
 export interface RemoteInterest {
   /** A topic or a pattern of topics. */
   readonly destination: string;
@@ -34,8 +40,11 @@ export interface InterestGroup {
 }
 
 /**
- * The topics whose messages other brokers receive, as a part of the replicated state. The entry that stores a message
- * also determines its receivers, independent of later masters and failed links.
+ * The topics whose messages other brokers receive, as a part of the replicated state. So the entry that stores a
+ * message also determines its receivers, independent of later masters and failed links. For example, Lyon wants
+ * /topic/news.> and Nice /topic/news.sport. `brokersFor` /topic/news.sport is then both.
+ *
+ * Invariant: `#table` and `#groups` have the same interests, by destination and by broker.
  */
 export class RemoteInterests {
   readonly #table = new DemandTable<RemoteInterest>();

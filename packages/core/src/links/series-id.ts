@@ -55,8 +55,8 @@ export function receivedSeriesKey({ broker, link }: Pick<SeriesId, 'broker' | 'l
 }
 
 /**
- * Whether the series exists only to delete messages: versions up to 0.5.0 delete a message by binding it to such a
- * series. No real link can have a name with this prefix.
+ * Whether the series exists only to delete messages. Versions up to 0.5.0 deleted a message by binding it to such a
+ * series, and their data may still have one. No real link can have a name with this prefix.
  */
 export function isRemovalSeries({ link }: SeriesId): boolean {
   return link.startsWith('remove:');

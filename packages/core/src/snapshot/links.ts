@@ -105,7 +105,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   for (const topic of links.endedTopics) items.push({ kind: kind.ended, topic });
   if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
   if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
-  for (const [, route] of sortByKey(links.routes.all)) items.push({ kind: kind.linkList, route });
+  for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const link of [...links.paused].toSorted()) items.push({ kind: kind.paused, link });
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
@@ -291,7 +291,7 @@ export class LinkItemReader {
         links.queuesSince = input.number();
         break;
       case kind.linkList:
-        links.routes.set(readLinkList(input));
+        links.networkLinks.set(readLinkList(input));
         break;
       case kind.founding:
         setFounding(links.foundings, readFounding(input));

@@ -3,7 +3,7 @@ import { DestinationPattern } from '@lockstep/core';
 /** Ten times the usual number of messages in transfer. */
 const idsMax = 10_000;
 
-/** A set that forgets its oldest members. */
+/** A set of ids that forgets its oldest members. */
 export class RecentIds {
   readonly #ids = new Map<string, string>();
 

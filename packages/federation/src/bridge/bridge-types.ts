@@ -1,3 +1,8 @@
+/*
+ * The inputs and outputs of a `Bridge`, which lets a link reach another product over plain STOMP. The bridge does no
+ * I/O. Its caller reports what the *remote broker* sends as `RemoteEvent`s, and performs the `BridgeAction`s that
+ * result. `M` is the type of a message.
+ */
 import type { ForwardedMessage, LinkDropCause, LinkMessage, Refusal } from '@lockstep/core';
 
 /** The parts of a message that a bridge reads and writes. */

@@ -51,26 +51,41 @@ export interface BridgeOptions<M> {
   readonly checksInvariants?: boolean;
 }
 
+/** Demand for all messages of a destination, without a limit. */
 const anything = { credit: null, durable: false, selectors: null };
 
 /**
- * Acts as the remote end of a link for a broker that speaks only STOMP. Towards the link it behaves like another
- * Lockstep broker, towards the remote broker like several clients. One instance serves while the link is up.
- * Delivery is at least once in both directions: messages without a receipt or an acknowledgement are sent again.
+ * Acts as the remote end of a link for a broker that speaks only STOMP, such as ActiveMQ or RabbitMQ. Towards the link
+ * it behaves like another Lockstep broker: it announces *demand*, grants and uses *credit*, and confirms the link's
+ * numbered messages. Towards the remote broker it behaves like several clients. One instance serves while the link is
+ * up.
  *
- * It follows two rules. A message that one side can't take stays at the other, and `obstacles` says why. And
- * destinations do not share connections, so an error that ends a connection affects only one destination.
- * (`RemoteSubscriptions` has an exception for ActiveMQ.)
+ *   outwards   `RemoteSends` turns the link's messages into SENDs, and `SentMessages` the receipts into confirmations.
+ *   inwards    `RemoteSubscriptions` takes the MESSAGEs, and `FetchedMessages` numbers them for the link.
+ *
+ * For example, a worker here subscribes to /queue/jobs. The link announces that, and the bridge subscribes at the
+ * remote broker. It gives each MESSAGE to the link, and sends the ACK when the link has stored it.
+ *
+ * Invariants:
+ *
+ * - Delivery is at least once in both directions: messages without a receipt or an acknowledgement are sent again.
+ * - A message that one side can't take stays at the other, and `obstacles` says why.
+ * - Destinations do not share connections, so an error that ends a connection affects only one destination.
+ *   `RemoteSubscriptions` has an exception for ActiveMQ.
  */
 export class Bridge<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
   readonly #sentMessages = new SentMessages<M>();
   readonly #sends: RemoteSends<M>;
+  /** What the remote broker wants, as the bridge announces it to the link. */
   readonly #remoteDemand: RemoteDemandView<M>;
+  /** What this broker and those behind it want, as the link has announced it. */
   readonly #localDemand = new LocalDemandView();
+  /** Null: the remote broker does not report its consumers. */
   readonly #consumers: RemoteConsumers | null;
   readonly #fetchedMessages: FetchedMessages<M>;
   readonly #subscriptions: RemoteSubscriptions<M>;
+  /** How many queue messages the link allows the bridge to give it. */
   readonly #credit = new LinkCredit();
   readonly #drained: LinkFilter | null;
   readonly #topicNumbers: TopicNumbers;
@@ -226,6 +241,7 @@ export class Bridge<M extends BridgedMessage> {
     return fetches || drains.length > 0;
   }
 
+  /** `number`: the message's number on the link; null: it is transient, so nobody stores or confirms it. */
   #send(message: M, number: number | null, nowMs: number): void {
     const { store, sizeOf } = this.#options;
     const bound = number === null ? undefined : store.bound()?.at(number);
@@ -314,7 +330,7 @@ export class Bridge<M extends BridgedMessage> {
     return this.#localDemand.brokersFor(message.destination).filter((broker) => !message.path.includes(broker));
   }
 
-  /** See `RemoteSubscriptionsOptions.transfer`. */
+  /** Gives the link a fetched message. False: it must wait for credit, which an urgent message never does. */
   #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
     const { message } = delivery;
     const { destination } = message;

@@ -18,8 +18,13 @@ interface Transfer<M> {
 }
 
 /**
- * Transfers messages of the remote broker to the link as another Lockstep broker would, with a new series for each
- * connection.
+ * Gives the messages that a bridge has fetched from another product to the link, as a Lockstep broker would send them:
+ * with the consecutive numbers of a *series*. Each connection has a new series.
+ *
+ * For example, two messages get the numbers 1 and 2. The link answers "up to 2, and 2 is refused". `handleTaken`
+ * returns both outcomes, and the caller acknowledges the first message at the remote broker.
+ *
+ * Invariant: `#transfers` has exactly the numbers above `#answered`, up to `#last`, so each can be sent again.
  */
 export class FetchedMessages<M> {
   #series: SeriesId;
@@ -42,8 +47,8 @@ export class FetchedMessages<M> {
   }
 
   /**
-   * `message`: the delivery's message as the link gets it. `creditKey`: the destination or pattern whose credit it uses;
-   * null: none.
+   * `message`: the delivery's message as the link gets it. `creditKey`: the destination or pattern whose credit it
+   * uses; null: none.
    */
   transfer(delivery: RemoteDelivery<M>, message: M, creditKey: string | null, out: BridgeAction<M>[]): void {
     const number = ++this.#last;

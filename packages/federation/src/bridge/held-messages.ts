@@ -36,8 +36,8 @@ interface TooLarge {
  * them, at once or after some deliveries.
  *
  * For example, three messages arrive for a queue that has room for two. `add` puts them into `#waiting`. `transfer`
- * gives two to the link, where they are `inFlight` until `handleReply` lets the caller acknowledge them. The third stays
- * in `#waiting`. The next `transfer` finds the queue `full`, and `nextMs` says when to look again.
+ * gives two to the link, where they are `inFlight` until `handleReply` lets the caller acknowledge them. The third
+ * stays in `#waiting`. The next `transfer` finds the queue `full`, and `nextMs` says when to look again.
  */
 export class HeldMessages<M extends BridgedMessage> {
   readonly #store: LocalStore;

@@ -9,8 +9,15 @@ interface Wanted {
   readonly wants: Map<string, BrokerDemand>;
 }
 
-/** The demand of this broker and those beyond it, as the link announces it to its remote end. */
+/**
+ * What the consumers of this broker, and of the brokers behind it, want from another product. The link announces this
+ * *demand* to its bridge, which decides from it what to subscribe to.
+ *
+ * For example, a worker here takes 10 messages of /queue/jobs with the selector `a = 1`, and one at Lyon 5 with `b =
+ * 2`. `creditFor` that queue is then 15, and `selectorFor` is `(a = 1) OR (b = 2)`.
+ */
 export class LocalDemandView {
+  /** By name or pattern. Each entry has at least one broker. */
   readonly #wanted = new Map<string, Wanted>();
 
   /** Ignores temporary destinations, which no other broker can know. */

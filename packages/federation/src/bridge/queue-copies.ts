@@ -7,6 +7,12 @@ type Delivery = RemoteDelivery<BridgedMessage>;
  * Watches one subscription to a queue pattern at an ActiveMQ for copies of one message in several queues. ActiveMQ
  * gives all copies the same id. An ACK for any of them deletes the first copy, and ActiveMQ may refuse a second ACK. So
  * the subscription takes only the first copy. It is then renewed, and the next subscription gets the next copy.
+ *
+ * For example, a message is in /queue/a.1 and /queue/a.2, and the subscription to /queue/a.> gets both. The first is
+ * stored and acknowledged. `defers` leaves the second, and all later messages of /queue/a.2. The ACK of the first sets
+ * `needsRenewal`, and the next subscription gets the rest in order.
+ *
+ * Invariant: a subscription acknowledges at most one copy of a message.
  */
 export class QueueCopies {
   /** The queues of the first copies, by `copyKeyOf`. */
@@ -30,7 +36,8 @@ export class QueueCopies {
 
   /** Notes a delivery. Returns true if it must be neither stored nor acknowledged. */
   defers(delivery: Delivery): boolean {
-    const [key, queue] = [copyKeyOf(delivery), delivery.message.destination];
+    const key = copyKeyOf(delivery);
+    const queue = delivery.message.destination;
     const first = this.#unacknowledged.get(key) ?? this.#acknowledged.sourceOf(key);
     if (first === undefined) this.#unacknowledged.set(key, queue);
     else if (first !== queue) {

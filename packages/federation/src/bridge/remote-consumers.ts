@@ -38,7 +38,10 @@ const kinds = new Map<string, 'queue' | 'topic'>([
   ['ActiveMQTopic', 'topic'],
 ]);
 
-/** The consumers at an ActiveMQ, as its advisories report them. */
+/**
+ * The consumers at an ActiveMQ. It reports each one that comes or goes with a message on an *advisory* topic. A link
+ * sends a destination's messages there only while `demandFor` finds a consumer or a durable subscription.
+ */
 export class RemoteConsumers {
   /** The connections of this link, whose own consumers do not count. */
   readonly #bridgeSessions: Pick<RecentIds, 'has'>;

@@ -4,12 +4,19 @@ import { isSameDemand, isTopicDemand, presenceDestination } from '@lockstep/core
 import type { BridgeAction } from './bridge-types.ts';
 
 /**
- * Another product has no incarnations. The bridge always reports this one, so that the link's series continues after
- * each disconnect.
+ * A Lockstep broker's *incarnation* rises when it loses data, which makes links start their numbers again. Another
+ * product has none, so the bridge always reports this one.
  */
 export const bridgeIncarnation = 1;
 
-/** Announces demand to the link on behalf of the remote broker, which knows nothing of announcements. */
+/**
+ * Tells the link which destinations another product wants, as a Lockstep broker would announce its *demand*. The bridge
+ * sets the demand, and `flush` sends the changes.
+ *
+ * For example, a consumer of /queue/jobs appears there. `flush` grants unlimited credit for that queue, and announces a
+ * *route*: the demand, with the remote broker as its path. When the consumer leaves, a queue's route is `unset`. A
+ * topic's route is set with `want` null instead, because a topic's demand outlasts a route that only disappears.
+ */
 export class RemoteDemandView<M> {
   readonly #peer: string;
   readonly #openedMs: number;
@@ -24,6 +31,7 @@ export class RemoteDemandView<M> {
     this.#peer = peer;
     this.#openedMs = openedMs;
     this.#path = [peer];
+    // The general route says that the remote broker can be reached.
     this.#changes.set(presenceDestination, { credit: null, durable: true, selectors: null });
   }
 
@@ -58,6 +66,7 @@ export class RemoteDemandView<M> {
     out.push({ type: 'toLink', message: { type: 'demand', announcement } });
   }
 
+  /** Of two announcements, the link believes the one with the higher stamp. */
   #nextStamp(): DemandRoute['since'] {
     return [bridgeIncarnation, this.#openedMs, ++this.#count];
   }

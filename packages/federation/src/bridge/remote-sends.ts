@@ -17,7 +17,9 @@ const connectionsMax = 16;
  * on the next connection creates it again.
  */
 const connectionAgeMsMax = 60_000;
-/** A destination is stalled after this time without a receipt, plus a millisecond for each kibibyte of a large message. */
+/**
+ * A destination is stalled after this time without a receipt, plus a millisecond for each kibibyte of a large message.
+ */
 const stalledMs = 10_000;
 /** While more than this waits for a destination, the link hands over no more of its messages. */
 const waitingBytesMax = 16 * mebibyte;
@@ -49,6 +51,7 @@ export interface RemoteSendsOptions {
   readonly transacts: boolean;
   /** The number of messages that the link binds at most. */
   readonly window: number;
+  /** The messages whose receipt came after they were reported as refused. They are not sent a second time. */
   readonly confirmed: RecentIds;
   readonly store: Pick<LocalStore, 'countDropped'>;
   /** Returns a number that no connection has had. */
@@ -64,6 +67,7 @@ function isOld({ openedMs }: Connection, nowMs: number): boolean {
   return nowMs - openedMs >= connectionAgeMsMax;
 }
 
+/** The messages of one queue or topic that are on their way to the remote broker. */
 class Destination<M> {
   readonly name: string;
   readonly failures = new SendFailures();
@@ -91,6 +95,7 @@ class Destination<M> {
     this.name = name;
   }
 
+  /** Whether the link should hand over no more messages for now. */
   isClosed(nowMs: number): boolean {
     return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.refuses(0, nowMs);
   }
@@ -102,9 +107,19 @@ class Destination<M> {
 }
 
 /**
- * Sends the link's messages to the remote broker. A connection carries unconfirmed messages of only one destination at
- * a time. So if a connection ends or blocks, that destination is the cause, and the other destinations are not
- * affected.
+ * Sends a link's messages to another product as STOMP SENDs, and reports each as accepted or refused (`SentMessages`).
+ * A refused message returns to its queue at this broker.
+ *
+ * For example, the link hands over 7 and 8 for /queue/a. The destination takes a connection, and sends 7. Its receipt
+ * widens the window, and 8 follows. After the last receipt, the connection is idle, and any destination may take it. If
+ * no receipt comes for `stalledMs`, the destination is *stalled*. Once that holds up others, it is *abandoned*: its
+ * messages are reported as refused, although they may still arrive.
+ *
+ * Invariants:
+ *
+ * - A connection carries unconfirmed messages of only one destination at a time. So if it ends or blocks, that
+ *   destination is the cause, and the others are not affected.
+ * - Each numbered message gets exactly one outcome. Until then it is in `waiting` or `unconfirmed`.
  */
 export class RemoteSends<M extends BridgedMessage> {
   readonly #options: RemoteSendsOptions;
@@ -114,7 +129,9 @@ export class RemoteSends<M extends BridgedMessage> {
   readonly #active = new Set<Destination<M>>();
   readonly #byConnection = new Map<number, Destination<M>>();
   #idle: Connection[] = [];
+  /** The size of the largest message that has had a receipt. */
   #acceptedBytesMax = 0;
+  /** Makes the ids of receipts and transactions. */
   #count = 0;
   /** A destination waits for a connection. */
   #isContended = false;
@@ -123,6 +140,7 @@ export class RemoteSends<M extends BridgedMessage> {
    * messages again.
    */
   readonly #closed = new Set<string>();
+  /** When `#review` is due. */
   #reviewMs = Infinity;
 
   constructor(options: RemoteSendsOptions, replies: SentMessages<M>) {
@@ -215,6 +233,10 @@ export class RemoteSends<M extends BridgedMessage> {
     else this.#idle.push(idle);
   }
 
+  /**
+   * A connection has ended. Its unconfirmed messages wait again, and `SendFailures` decides how the destination goes
+   * on.
+   */
   handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#idle = this.#idle.filter(({ id }) => id !== connection);
     const destination = this.#byConnection.get(connection);

@@ -70,13 +70,25 @@ export interface RemoteSubscriptionsOptions<M> {
 }
 
 /**
- * The subscriptions at the remote broker. Each has its own connection, so the end or the blocking of a connection
+ * Fetches messages from another product for a link. The caller says what to subscribe to (`setWanted`), passes in each
+ * MESSAGE (`receive`) and the link's answer to it (`handleReply`), and calls `flush`, which returns the frames to send.
+ *
+ * Each subscription has its own connection, so the end or the blocking of a connection
  * affects only one destination. The exception is the subscriptions at an ActiveMQ that follow the demand at this
  * broker: there can be thousands of them, so they share connections.
  *
  * When a subscription ends, the remote broker counts a delivery for each unacknowledged message, and it may limit the
  * number of deliveries. So the bridge subscribes to a queue only while the queue of that name here has room, and its
  * prefetch does not exceed that room.
+ *
+ * A subscription is *renewed*, which means ended and made again, to change its selector or prefetch. For example, a
+ * queue here has room for 5 messages, so the subscription at a RabbitMQ gets the prefetch 5. After 500 messages in a
+ * row are stored, and if the queue has the room, it is renewed with 50.
+ *
+ * Invariants:
+ *
+ * - A queue's message is acknowledged only when this broker has stored it.
+ * - A destination has one subscription at a time. That ends only when the link has answered all its transfers.
  */
 export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #options: RemoteSubscriptionsOptions<M>;
@@ -93,16 +105,20 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #groups = 1;
   /** By queue: the extra prefetch for messages that are too large, which are never acknowledged. */
   readonly #tooLargeCounts = new Map<string, number>();
+  /** See the constructor of `QueueCopies`. */
   readonly #tooLargeCopies = new RecentIds();
   /**
    * By connection: an estimate of the memory that ActiveMQ still uses for subscriptions that were ended for a renewal.
    */
   readonly #returnedBytes = new Map<number, number>();
+  /** The connections that the bridge has stopped reading, because they hold too many bytes. */
   #unread = new Set<number>();
   readonly #failed = new FailedSubscriptions();
   readonly #failureReasons = new Map<string, string>();
   #wanted: ReadonlyMap<string, WantedSubscription> = new Map();
+  /** The subscriptions may differ from `#wanted`, so the next `flush` compares them. */
   #isStale = false;
+  /** When `#review` is due. */
   #reviewMs = 0;
   #count = 0;
 
@@ -227,6 +243,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#setReading(out);
   }
 
+  /** Forgets the full queues that have room again, and the failures whose pause is over. */
   #review(nowMs: number): void {
     const { memory, store } = this.#options;
     for (const [queue, bytes] of memory.full) if (store.refusalOf(queue, bytes) === null) memory.full.delete(queue);
@@ -234,6 +251,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#isStale = true;
   }
 
+  /** Ends a subscription that has left copies of a message for its successor (`QueueCopies`). */
   #renewForCopies(subscription: Subscription<M>, nowMs: number): void {
     const { connection, copies, prefetch, state } = subscription;
     if (state !== 'open' || copies?.needsRenewal !== true) return;
@@ -261,6 +279,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return [...this.#byId.values()].filter((subscription) => subscription.connection === connection);
   }
 
+  /** Gives the link the messages of an open subscription, or takes an ending one a step further. */
   #advance(subscription: Subscription<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { id, connection, held } = subscription;
     const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
@@ -420,6 +439,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     out.push({ type: 'subscribe', connection, subscription });
   }
 
+  /** Stops and resumes the reading of connections by `heldBytesMax`. */
   #setReading(out: BridgeAction<M>[]): void {
     const held = new Map<number, number>();
     let all = 0;

@@ -13,8 +13,14 @@ export const bridgeWindowBytes: number = 16 * 1024 * 1024;
 const skipped = '';
 
 /**
- * Replies to the link's series in place of the remote broker, which knows nothing about series. A message with a
- * receipt counts as stored; after a disconnect, those without one are sent again.
+ * Answers the link in place of another product. The link gives its messages the consecutive numbers of a *series*, and
+ * expects answers in that order. A message with a receipt counts as stored; after a disconnect, those without one are
+ * sent again.
+ *
+ * For example, 5, 6 and 7 are sent on different connections. The receipts of 5 and 7 arrive, so `flush` answers "up to
+ * 5". When 6 is refused, it answers "up to 7, and 6 is refused".
+ *
+ * Invariant: each number that the link has handed over gets one outcome, and is answered once.
  */
 export class SentMessages<M> {
   #series: SeriesId | null = null;

@@ -1,3 +1,12 @@
+/*
+ * Writes and reads the JSON of a link's *control messages*: all that two brokers exchange besides the transferred
+ * messages themselves. `LinkMessage` describes each. For example, a receiver confirms the numbers up to 7 with
+ *
+ *   {"type":"taken","upTo":7,"refused":[]}
+ *
+ * The other broker may send anything, so each `read` function checks its value, and `readControl` returns null if one
+ * fails. Unknown fields are ignored. Some names on the wire differ from those in the code (`withWireNames`).
+ */
 import type {
   BrokerAnnouncement,
   BrokerDemand,

@@ -28,11 +28,16 @@ export interface LinkHeartBeats {
   stop(): void;
 }
 
-/** Frames that are handled at a time, so that thousands of transfers do not block the event loop. They share one write. */
+/**
+ * Frames that are handled at a time, so that thousands of transfers do not block the event loop. They share one write.
+ */
 const framesPerTurnMax = 400;
 /** Towards `framesPerTurnMax`, a control frame counts as one more frame for every this many bytes of its body. */
 const controlBytesPerFrame = 128;
-/** A control frame with a larger body is *large*. It usually has the routes or the credit of a hundred destinations or more. */
+/**
+ * A control frame with a larger body is *large*. It usually has the routes or the credit of a hundred destinations or
+ * more.
+ */
 const smallControlBytesMax = 8192;
 
 export interface LinkConnectionEvents {
@@ -54,6 +59,11 @@ export interface LinkConnectionEvents {
 /**
  * One connection of a link after CONNECTED: writes and reads link messages as frames. Nothing that the remote broker
  * sends makes it throw.
+ *
+ * It reads in portions, so that a busy link does not block the event loop. For example, a chunk has 1,000 transfers.
+ * `pull` reports 400 of them, pauses the connection, and calls `more`. The owner calls `pull` again after other work.
+ *
+ * Invariant: messages are reported in the order of their frames, and none after the connection is over.
  */
 export class LinkConnection {
   readonly #connection: Connection;
@@ -70,7 +80,7 @@ export class LinkConnection {
   /** The large control frame with which the next `pull` begins. */
   #largeFrame: Frame | null = null;
 
-  /** Starts the connection. `demandBytesMax`: see `MasterLinksOptions`. */
+  /** Starts the connection. `demandBytesMax`: a control frame that would take more memory when parsed ends it. */
   constructor(
     connection: Connection,
     command: LinkCommandName,

@@ -1,3 +1,18 @@
+/*
+ * Writes and reads the messages of a link as STOMP frames. A frame for /link has JSON for the link itself. Any other
+ * frame carries a client's message, with the link's own headers before those of the client. An example, with the
+ * main ones:
+ *
+ *   SEND
+ *   destination:/queue/jobs
+ *   lockstep-series:1700 42 paris hub   the series of numbers: incarnation, log position, sender and link
+ *   lockstep-number:7                   the message's number, by which the receiver confirms it
+ *   lockstep-settled:5                  the sender needs no more answers up to this number
+ *   lockstep-account:/queue/jobs        the queue or pattern whose credit the message uses
+ *   lockstep-path:nice,paris            the brokers that the message has passed
+ *
+ * Such a frame is a `handOver`. Without a series it is a `pass`, which is neither stored nor confirmed.
+ */
 import { decodeAttributes, encodeAttributes } from '@lockstep/core';
 import type {
   DeadLetter,

@@ -45,8 +45,8 @@ function remove(net: Net, how: 'reload' | 'fail-over' = 'reload'): () => void {
 
 /** Whether `old` is listed, and whether it is in `NetworkLinks`. */
 function tracesAt({ links, broker }: Site): readonly boolean[] {
-  const { routes } = broker.master!.links!.forwards;
-  return [links!.details.some(({ name }) => name === 'old'), routes.ofLink('old') !== undefined];
+  const { networkLinks } = broker.master!.links!.forwards;
+  return [links!.details.some(({ name }) => name === 'old'), networkLinks.ofLink('old') !== undefined];
 }
 
 for (const how of ['reload', 'fail-over'] as const) {

@@ -17,9 +17,9 @@ const frameEnd = /\0\n+$/;
  * frame. The next frame is recognized by `mark`, a text that no sender knows. The caller puts the mark into the ids of
  * its subscriptions and receipts, so the frames from ActiveMQ contain it.
  *
- * For example, a text message of 5 bytes has the property `content-length: 900`. The parser waits for 900 bytes, but the
- * input stops after a NUL and LF, so this class requests a frame. That frame brings a second mark within the supposed
- * body. The class then removes the header, and parses the bytes again.
+ * For example, a text message of 5 bytes has the property `content-length: 900`. The parser waits for 900 bytes, but
+ * the input stops after a NUL and LF, so this class requests a frame. That frame brings a second mark within the
+ * supposed body. The class then removes the header, and parses the bytes again.
  */
 export class ActiveMqParser implements FrameSource<Frame> {
   version: StompVersion = '1.0';
@@ -48,7 +48,8 @@ export class ActiveMqParser implements FrameSource<Frame> {
 
   feed(chunk: Uint8Array): void {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    const [mark, offset] = [this.#mark, this.#receivedBytes];
+    const mark = this.#mark;
+    const offset = this.#receivedBytes;
     // Only the last two marks matter. They are among the last two of this chunk, and one that begins in `#tail`.
     const split = (this.#tail + bytes.toString('latin1', 0, mark.length - 1)).indexOf(mark);
     const last = bytes.lastIndexOf(mark);

@@ -4,7 +4,7 @@ import type { Steps } from '@lockstep/kernel';
 
 import type { NodeLinks } from './node-links.ts';
 
-/** See `RemoteBacklogView`. */
+/** `messages` and `bytes` count topic messages, and `queueMessages` those of queues. */
 type Backlog = { -readonly [Key in keyof RemoteBacklog]: RemoteBacklog[Key] } & { queueMessages?: number };
 
 type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remoteDemand'>;
@@ -13,8 +13,12 @@ type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remote
 const queueCost = 20;
 
 /**
- * On the master, counts all that waits for each broker that is away: its forward queues (`awayBacklogs`), the messages
- * that are bound to links that are down, and the queues whose only consumers were at that broker.
+ * On the master, counts all that waits for each broker that can't be reached. It yields the cost of each step, so that
+ * the caller can spread the work over turns. Messages wait in three places:
+ *
+ * 1. Topic messages are in the broker's *forward queues* (`awayBacklogs`).
+ * 2. Messages of topics and queues are *bound* to a link that is down: they have left their queue, and lack an answer.
+ * 3. Messages are in a queue whose only consumers were at that broker.
  */
 export function* countBacklogs(
   { replica, status, master }: Pick<Broker, 'replica' | 'status' | 'master'>,
@@ -38,17 +42,14 @@ export function* countBacklogs(
     backlog.bytes += bytes;
   }
   for (const { queue, broker, messages } of inTransfer) if (!isForwardQueue(queue)) addQueueMessages(broker, messages);
+  // A replaced broker has a backlog although it is connected, as a new cluster without its former data.
   const isAway = ({ link, broker }: { readonly link: string; readonly broker: string }): boolean =>
     downLinks.has(link) || (backlogs.has(broker) && backlogs.get(broker)!.isReplaced !== true);
   for (const { name, messages } of status.eachSize()) {
     yield messages === 0 ? 1 : queueCost;
-    const brokers =
-      messages === 0
-        ? []
-        : links
-            .lostDemand(name)
-            .filter(isAway)
-            .map(({ broker }) => broker);
+    if (messages === 0) continue;
+    const formerConsumers = links.lostDemand(name).filter(isAway);
+    const brokers = formerConsumers.map(({ broker }) => broker);
     if (brokers.length === 0 || links.remoteDemand(name).length > 0) continue;
     if (master?.dispatcher.countConsumers(name).consumers !== 0) continue;
     for (const broker of new Set(brokers)) addQueueMessages(broker, messages);

@@ -18,7 +18,14 @@ const noLeader: DiscardOutcome = {
 
 const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForwardQueues };
 
-/** Shows and deletes what is kept for other brokers, on whichever node operators ask. The master answers. */
+/**
+ * Shows and deletes *backlogs*: the messages that this broker keeps for other brokers that can't be reached. Operators
+ * may ask any node. Each public command sends a request to the master, where the private method of the same name
+ * answers it.
+ *
+ * A broker that has returned without its data is *replaced*. Its backlog stays until an operator *hands it over* to the
+ * new cluster, or discards it.
+ */
 export class BacklogService {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
@@ -42,12 +49,14 @@ export class BacklogService {
     return this.#links.oversized;
   }
 
-  /** See `MasterLinks.endedSubscriptions`. Empty unless this node is the master. */
+  /**
+   * The brokers whose durable subscriptions have lately ended with their data. Empty unless this node is the master.
+   */
   get endedSubscriptions(): readonly EndedSubscriptions[] {
     return this.#links.endedSubscriptions;
   }
 
-  /** See `TransferWriter.overflows`. Empty unless this node is the master. */
+  /** The full queues that have lately missed topic messages from links. Empty unless this node is the master. */
   get overflows(): readonly LinkOverflow[] {
     return this.#links.overflows;
   }
@@ -57,7 +66,10 @@ export class BacklogService {
     return (await this.#node.requests.listBacklogs.ask()).reply ?? null;
   }
 
-  /** Deletes the topic messages that are kept for a broker, unless they exceed `messagesMax`, and ends its subscriptions. */
+  /**
+   * Deletes the topic messages that are kept for a broker, unless they exceed `messagesMax`, and ends its
+   * subscriptions.
+   */
   async discard(broker: string, messagesMax?: number): Promise<DiscardOutcome> {
     const backlogs = messagesMax === undefined ? [] : await this.list();
     if (backlogs === null) return noLeader;
@@ -94,6 +106,7 @@ export class BacklogService {
     );
   }
 
+  /** Returns when the oldest message for that broker was sent; null: none waits, or it can't be read. */
   async #readFirstTime(broker: string): Promise<number | null> {
     const { log, broker: local } = this.#node;
     const queues = local.master?.links?.forwards.queues().filter((one) => one.broker === broker) ?? [];

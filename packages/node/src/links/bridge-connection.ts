@@ -17,8 +17,15 @@ const missingXStream =
   'at the subscription to its advisories; if this repeats, ActiveMQ probably lacks XStream: add `xstream.jar` and `jettison.jar` to its `lib` directory (Debian: libxstream-java, libjettison-java), and restart it';
 
 /**
- * The connections of a link to a broker that speaks only STOMP, with a bridge between the two. The link is up as long
- * as its first connection is. The first connection carries only advisories, so no message or destination can end it.
+ * The connections of a link to a broker that speaks only STOMP. A `Bridge` translates between the link's protocol and
+ * plain STOMP, and does no I/O. This class gives it the link's messages and the connections' events, and performs the
+ * actions that it returns.
+ *
+ * For example, the link sends a message, and the bridge asks for a SEND on its connection 3, which is opened for it.
+ * The RECEIPT comes back as an event, and the bridge returns a confirmation for the link.
+ *
+ * Invariant: the link is up as long as its first connection is. That connection carries only *advisories*, ActiveMQ's
+ * reports of its consumers, so no message or destination can end it.
  */
 export class BridgeConnection implements LinkTransport {
   readonly #first: ClientConnection;
@@ -29,6 +36,7 @@ export class BridgeConnection implements LinkTransport {
   readonly #timer: WakeTimer;
   /** Messages for the link. They are delivered at the end of the turn, not within the link's own calls. */
   readonly #messagesForLink: LinkMessage<ForwardedMessage>[] = [];
+  /** The subscription to the advisories is sent, and no frame has come since. */
   #isProbing = false;
   #isTurnDue = false;
   #isOver = false;

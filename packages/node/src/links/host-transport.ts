@@ -27,6 +27,12 @@ export interface HostTransportPorts {
  * Confines a link's connection to the link's virtual host. Destinations on the wire have no mark of a host. This class
  * adds the mark to each destination that arrives, and to the other broker's series, and removes it from all that it
  * sends. The other broker can therefore reach no other host, and need not know of hosts.
+ *
+ * For example, on a link of the host `shop`, /queue/jobs arrives as /queue@shop/jobs, and leaves as /queue/jobs again.
+ * A *series* names the numbers of a sender's messages. It gets the host too, because senders in two hosts may state the
+ * same one.
+ *
+ * Invariant: no name of another host passes in either direction. Such a name ends the connection.
  */
 export class HostTransport implements LinkTransport {
   /** The link's virtual host. For a connection that a slave relays, it is set before the first message. */
@@ -35,8 +41,10 @@ export class HostTransport implements LinkTransport {
   readonly #events: LinkTransportEvents;
   readonly #inner: LinkTransport;
   #isClosed = false;
+  /** A wrong name was found. Nothing passes any more, and the connection ends in the next turn. */
   #isBroken = false;
 
+  /** `open` opens the connection that this one wraps. */
   constructor(
     host: string,
     ports: HostTransportPorts,
@@ -55,6 +63,9 @@ export class HostTransport implements LinkTransport {
     });
   }
 
+  /**
+   * Adds the mark of the host. A *presence*, which says that a broker can be reached, has a special name in each host.
+   */
   readonly #toCanonical: Rename = (name) => (isPresence(name) ? presenceIn(this.host) : inHost(this.host, name));
 
   /**
@@ -68,6 +79,7 @@ export class HostTransport implements LinkTransport {
 
   send(message: Message): void {
     if (this.#isBroken) return;
+    // Only `handOver` and `pass` carry a client's message.
     if (!('message' in message)) {
       const plain = renameAll(withStatedSeries(message), this.#toPlain);
       return this.#isBroken ? undefined : this.#inner.send(plain);

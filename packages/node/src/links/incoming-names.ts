@@ -4,7 +4,7 @@ import type { LinkHello } from '@lockstep/core';
 import { otherHost } from './host-transport.ts';
 
 export interface IncomingNamesPorts {
-  /** Whether the link has a series, with or without messages. */
+  /** Whether the log has numbered messages for the link, even if none waits now. */
   readonly hasSeries: (link: string) => boolean;
   /** The virtual host of the messages that are bound to the link; null: none are. */
   readonly hostOfBound: (link: string) => string | null;
@@ -13,11 +13,17 @@ export interface IncomingNamesPorts {
 /**
  * Names the links that other brokers open. Any broker can state any id, so links of different virtual hosts may ask for
  * the same name. If a link of another host already uses the name, the new link's host is appended to the name.
+ *
+ * For example, Lyon's link `hub` is called `lyon/hub`. If another broker with the id `lyon` then opens `hub` in the
+ * host `shop`, that link is called `lyon/hub@shop`.
+ *
+ * Invariant: a link keeps its name while messages are *bound* to it, which means that they wait for its answer, and a
+ * link of another host never gets them.
  */
 export class IncomingNames {
   readonly #ports: IncomingNamesPorts;
   readonly #isConnected: (link: string) => boolean;
-  /** The broker that last opened each link. */
+  /** The broker that last opened each link. Its `incarnation` tells it from another broker that states the same id. */
   readonly #owners = new Map<string, { readonly host: string; readonly incarnation: number }>();
 
   constructor(ports: IncomingNamesPorts, isConnected: (link: string) => boolean) {
@@ -50,6 +56,7 @@ export class IncomingNames {
     const { hasSeries, hostOfBound } = this.#ports;
     const plain = incomingLinkName(hello);
     const hosted = idInHost(plain, host);
+    // A link that has had the longer name keeps it. A plain name that looks like such a name could collide with one.
     if (isHostedId(plain) || this.#owners.has(hosted) || hasSeries(hosted)) return hosted;
     const owner = this.#owners.get(plain);
     // A broker that changes the host of its link keeps the name.

@@ -1,3 +1,4 @@
+/* Compares the links of two configurations, for a reload and for its preview. `before` has the links by name. */
 import type { LinkDetails, LinkFilter } from '@lockstep/core';
 
 import { formatList, formatQuantity } from '../explain/wording.ts';
@@ -43,6 +44,7 @@ export function compareFilters(
   });
 }
 
+/** Lists the links whose connections the changes end, each with a reason for the operator. */
 export function describeEndedLinks(
   { removed, renewed, restartsAll }: LinkChanges,
   links: readonly LinkDetails[],

@@ -23,6 +23,7 @@ export interface LinkConnectorPorts extends LinkWirePorts {
   readonly random: Random;
   /** `address`: the only one to try. */
   readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
+  /** Returns what the link's bridge may read of this broker. `host`: the link's virtual host. */
   readonly storeOf: (link: string, host?: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
   readonly now: () => number;
@@ -37,7 +38,10 @@ interface BridgedLink {
   connection: BridgeConnection | null;
 }
 
-/** Connects links to remote brokers of any kind. */
+/**
+ * Connects links to remote brokers. Another Lockstep broker speaks the links' own protocol on that connection. Any
+ * other product gets a `Bridge`, which translates that protocol to plain STOMP, and opens further connections.
+ */
 export class LinkConnector {
   readonly #ports: LinkConnectorPorts;
   readonly #bridged = new Map<string, BridgedLink>();
@@ -46,6 +50,7 @@ export class LinkConnector {
     this.#ports = ports;
   }
 
+  /** Why the bridges leave messages where they are. */
   get obstacles(): readonly LinkObstacle[] {
     const nowMs = this.#ports.clock.monotonicMs();
     return [...this.#bridged].flatMap(([link, { connection }]) =>
@@ -53,7 +58,9 @@ export class LinkConnector {
     );
   }
 
-  /** See `Bridge.admits`. */
+  /**
+   * Whether the link's bridge takes a message of this destination and size now. A link without a bridge always does.
+   */
   admits(link: string, destination: string, bytes: number): boolean {
     const bridge = this.#bridged.get(link)?.connection?.bridge;
     return bridge?.admits(destination, bytes, this.#ports.clock.monotonicMs()) ?? true;
@@ -70,7 +77,7 @@ export class LinkConnector {
     return { open: (events) => this.#openBridge(link, client, events), discard: () => client.destroy() };
   }
 
-  /** Progress of the queues that the link drains. */
+  /** Progress of the queues that the link *drains*: it fetches all their messages, with or without consumers here. */
   drainProgress(link: LinkSettings): readonly DrainedQueue[] {
     const { clock } = this.#ports;
     const toWallMs = clock.wallMs() - clock.monotonicMs();

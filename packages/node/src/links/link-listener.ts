@@ -12,6 +12,7 @@ import type { NodeLinks } from './node-links.ts';
 
 const heartBeat = encodeText('\n');
 
+/** The parts of a node that its links use. */
 export interface LinkedNode {
   readonly options: BrokerNodeOptions;
   readonly log: ReplicatedLog;
@@ -117,7 +118,7 @@ function relayConnections(incoming: Connection, master: Connection, host: string
     close: () => other.destroy(),
   });
   master.start(relayTo(incoming, master));
-  // See `LinkConnectionEvents.relayed`.
+  // The master has not seen the CONNECT frame, so the first frame tells it the link's virtual host.
   if (host !== defaultHost) master.write(encodeText(`SEND\n\n${host}\0`));
   // While a long WebSocket message arrives, heart-beats tell the master that the link is alive. They can't land inside
   // a frame, because a link puts only whole frames into its WebSocket messages.

@@ -1,3 +1,11 @@
+/*
+ * Derives the options of the links' code from the configuration (`LinkSettings`). A link has two ends. The *outgoing*
+ * one is configured here, and connects. The *incoming* one has no configuration, and takes its options from the
+ * *hello*, the first message of the connecting side.
+ *
+ * A link to another product has a *bridge* as its far end, which translates to plain STOMP. Only a *duplex* link, or
+ * one that *drains* queues of the other broker, brings messages to the connecting side.
+ */
 import { plainName } from '@lockstep/kernel';
 import { bridgeWindowBytes } from '@lockstep/federation';
 import { LinkFilter } from '@lockstep/core';
@@ -16,6 +24,7 @@ const commonLinkOptions = {
   rerouteAfterMs: 10_000,
 } as const;
 
+/** This and the next default apply to a broker without links of its own. */
 const networkTtl = 8;
 const replayDelayMs = 100;
 /** The longest wait of a message that moves back and forth between brokers. */

@@ -13,7 +13,15 @@ import type { NodeLinks } from './node-links.ts';
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
 const forgottenPause = `a restart resumes the link, because the broker stores pauses only from feature level ${featureLevels.pausedLinks} on: pause it again after the upgrade`;
 
-/** Lets operators inspect and control links at any node. The master answers. */
+/**
+ * Lets operators inspect and control links at any node. The master answers.
+ *
+ * They can pause and resume a link, and *release* one that is down: the messages that wait for its answer then return
+ * to their queues.
+ *
+ * A pause is an entry of the log. While some member is too old for that entry, which the log's *feature level* shows,
+ * each member keeps the pause in its memory instead.
+ */
 export class LinkService {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;

@@ -17,16 +17,20 @@ export interface LinkSettings {
   readonly name: string;
   readonly peer: LinkPeer;
   readonly uri: string;
+  /** Messages also come from the other broker. */
   readonly duplex: boolean;
   /** Patterns of destinations; empty: everything. */
   readonly include: readonly string[];
   /** The exchanges whose patterns are in `include`. Absent: none. */
   readonly exchanges?: readonly LinkedExchange[];
   readonly exclude: readonly string[];
+  /** Queues whose messages take the link although the other broker has announced no consumer. */
   readonly statics: readonly string[];
   /** Queues of the other broker whose messages come here unasked. */
   readonly drains: readonly string[];
+  /** The most links that a message may cross on its way to a consumer. */
   readonly networkTtl: number;
+  /** The link gets only the messages for which local consumers have no capacity. */
   readonly preferLocal: boolean;
   readonly login: string | null;
   readonly passcode: string | null;
@@ -36,7 +40,9 @@ export interface LinkSettings {
   readonly localHost?: string;
   /** Absolute paths. */
   readonly tls: { readonly ca: string | null; readonly cert: string | null; readonly key: string | null };
+  /** The most messages that the other broker has not confirmed. */
   readonly inFlightMax: number;
+  /** How long a message waits before it returns to a broker that it has passed. */
   readonly replayDelayMs: number;
   /** For this field and the next, Infinity means that there is no limit. */
   readonly bytesPerSecondMax: number;

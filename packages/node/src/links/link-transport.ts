@@ -84,7 +84,8 @@ export function openLinkConnection(
     else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);
     else demandTurns.runNext(pullLarge);
   };
-  // A loss goes before all announcements, because the link binds messages to its connection until it learns of the loss.
+  // A loss goes before all announcements, because the link binds messages to its connection until it learns of the
+  // loss.
   const lost = (reason: string, refused: number | null): void => {
     const report = (): void => {
       demandTurns.spend();

@@ -1,3 +1,7 @@
+/*
+ * What operators see of links, and the results of their commands. A message is *bound* to a link while it waits for the
+ * other broker's answer. A *backlog* is what this broker keeps for one that can't be reached.
+ */
 import { DestinationPattern } from '@lockstep/core';
 import type { FurtherLink, LinkDetails, LinkRefusal, RemoteBacklog } from '@lockstep/core';
 import type { DrainedQueue } from '@lockstep/federation';
@@ -44,10 +48,10 @@ export interface RemoteBacklogView extends RemoteBacklog {
   readonly sinceMs: number | null;
 }
 
-/** The master proposes the entry `beginForwardQueues` when its first link opens. */
+/** Why nothing can be deleted before the master has opened its first link. */
 export const noForwardQueues = 'this broker has no links, or is still starting them: try again';
 
-/** The topics and patterns of a shared lane that its description names. */
+/** A refusal can hold up all topics of a full queue. Its description names this many of them. */
 const namedTopicsMax = 3;
 
 /** Whether the refusal holds up the messages of the topic. */
@@ -60,6 +64,7 @@ export function describeRefusal({ link, broker, destination, addressee, topics =
   reason: string;
   remedy: string;
 } {
+  // `addressee` is the broker for which a topic's messages are meant, and empty for a queue.
   const isInTransit = addressee !== '' && addressee !== broker;
   const whose = isInTransit ? ` for broker ${addressee}` : '';
   const full = isInTransit ? plainName(forwardQueueName(destination, addressee)) : destination;

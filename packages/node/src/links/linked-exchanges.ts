@@ -3,7 +3,11 @@ import { addressOfTopic, routingKeyOf, topicOfKey } from '@lockstep/kernel';
 
 import type { LinkedExchange } from './link-settings.ts';
 
-/** Translates between the topics of this broker and the exchanges that a link includes. */
+/**
+ * Translates between the topics of this broker and the exchanges of a RabbitMQ that a link includes. An entry such as
+ * /exchange/NAME/KEY stands for a topic or a pattern of topics here, and a message's routing key for the rest of its
+ * topic's name.
+ */
 export class LinkedExchanges {
   readonly #byPattern: ReadonlyMap<string, LinkedExchange>;
   readonly #patterns: readonly (readonly [DestinationPattern, LinkedExchange])[];

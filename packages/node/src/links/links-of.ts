@@ -16,12 +16,19 @@ import { RenewalPacer } from './renewal-pacer.ts';
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {
+  /** Runs the links while this node is the master. */
   readonly nodeLinks: NodeLinks;
+  /** Accepts the links that other brokers open. */
   readonly linkListener: LinkListener;
+  /** Operators' commands for links, and for the messages that wait for other brokers. */
   readonly links: LinkService;
   readonly backlogs: BacklogService;
 }
 
+/**
+ * Creates the parts, and connects them to the node. `broker.master.links` is null unless this node is a master whose
+ * links can begin, so each callback has an answer for that case.
+ */
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
   const { clock, random, log: logger, checksInvariants = false } = options;
@@ -87,6 +94,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   };
 }
 
+/** Returns what the bridge to another product may read of this broker. The bridge's names lack the virtual host. */
 function localStore(broker: Broker, link: string, host: string): LocalStore {
   // `countDropped` uses the `LocalBroker` from the time at which the bridge was created. When the links close, a bridge
   // counts its dropped messages after that object has closed, and reading `master.links` would then open a new one.

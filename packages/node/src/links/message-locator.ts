@@ -24,7 +24,11 @@ interface Question {
  */
 const timeoutMs = 1000;
 
-/** Asks the remote broker of a link which id a message has there, and answers such questions from remote brokers. */
+/**
+ * Lets `lockstep explain` follow a message over a link. Each broker gives a message its own id, and both know only its
+ * `number` in the link's `series`. This class asks the remote broker for the id that belongs to that number, and
+ * answers such questions from remote brokers.
+ */
 export class MessageLocator {
   readonly #ports: MessageLocatorPorts;
   /** Links whose remote broker has sent its hello. */

@@ -39,7 +39,7 @@ import { HostTransport } from './host-transport.ts';
 import { IncomingNames } from './incoming-names.ts';
 import type { IncomingNamesPorts } from './incoming-names.ts';
 
-/** The public members of `MasterLinks`. */
+/** The public members of `MasterLinks`, so that a test can replace it. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
 
 export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
@@ -80,8 +80,17 @@ const openRetryMs = 100;
 const reconnectTimeMs = 60_000;
 
 /**
- * The connections of this broker's links, whichever side has opened them. They belong to the master, and begin and end
- * with its mastership. The next master finds messages in flight in the log.
+ * The connections of this broker's links, whichever side has opened them. `MasterLinks` in `core` decides what a link
+ * sends, and calls `connect`, `send` and `close` here. This class reports back what the connections bring. It also
+ * applies the settings, and passes on operators' questions, which have empty answers unless this node is the master.
+ *
+ * For example, Lyon connects. `accept` puts the connection into `#unnamed`. Its first message, the *hello*, names
+ * Lyon's link `hub`. The link `lyon/hub` is then added to `#links`, and the connection moves to `#connections`.
+ *
+ * Invariants:
+ *
+ * - Links and connections begin and end with the mastership. The next master finds the messages in flight in the log.
+ * - A link has at most one connection. Events of a replaced connection, or of an outdated attempt, are ignored.
  */
 export class NodeLinks implements ConnectionPort {
   readonly #ports: NodeLinksPorts;
@@ -92,6 +101,7 @@ export class NodeLinks implements ConnectionPort {
   /** Below feature level 11, the state has no pauses. Every member keeps them here, until its process ends. */
   readonly #pausedInMemory = new Set<string>();
   readonly #locator: MessageLocator;
+  /** Null: this node is not the master, or its links are not open. */
   #links: BrokerLinks | null = null;
   /**
    * The links of this mastership are still to be opened. From the first attempt on, the master collects changes for the
@@ -99,6 +109,7 @@ export class NodeLinks implements ConnectionPort {
    * configured any more.
    */
   #isOpening = false;
+  /** By link. */
   readonly #connections = new Map<string, LinkTransport>();
   /** The link that each connection belongs to, once known. */
   readonly #linkNames = new WeakMap<LinkTransport, string>();
@@ -116,6 +127,7 @@ export class NodeLinks implements ConnectionPort {
     message: (from, message) => this.#handleMessage(from, message),
     lost: (from, reason, refused) => this.#handleLost(from, reason, refused),
   };
+  /** Runs for `reconnectTimeMs` after the links have opened. */
   #reconnectTimer: Timer | null = null;
   readonly #turnTimer: WakeTimer;
 
@@ -161,6 +173,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.oversized ?? [];
   }
 
+  /** Why links to other products leave messages where they are. */
   get obstacles(): readonly LinkObstacle[] {
     return this.#ports.bridges.obstacles.map((one) => ({
       ...one,
@@ -183,7 +196,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.endedSubscriptions ?? [];
   }
 
-  /** See `TransferWriter.overflows`. */
+  /** The full queues that have lately missed topic messages from links. */
   get overflows(): readonly LinkOverflow[] {
     return this.#links?.overflows ?? [];
   }

@@ -48,13 +48,21 @@ export interface RemoteConnectionPorts {
   readonly converted: readonly string[];
 }
 
-/** One of a bridge's connections. It turns actions into frames, and frames into events. */
+/**
+ * One STOMP connection to another product, such as ActiveMQ or RabbitMQ. The link's `Bridge` decides what happens on
+ * it. This class turns the bridge's actions into frames, and the frames that arrive into events.
+ *
+ * For example, the action `subscribe` becomes a SUBSCRIBE, each MESSAGE becomes the event `message`, and the action
+ * `acknowledge` an ACK. Invariant: actions are written in order, even if they come before the connection is open, and
+ * no event follows `closed`.
+ */
 export class RemoteConnection {
   readonly #id: number;
   readonly #ports: RemoteConnectionPorts;
   readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
   /**
-   * The suffix of the ids of subscriptions and their receipts on the wire (`ActiveMqParser`); empty for other products.
+   * A random suffix of the ids of subscriptions and receipts, by which `ActiveMqParser` recognizes the start of a
+   * frame. Empty for other products.
    */
   readonly #mark: string;
   #client: ClientConnection | null = null;
@@ -146,6 +154,7 @@ export class RemoteConnection {
     });
   }
 
+  /** Makes ActiveMQ send a frame, which shows `ActiveMqParser` where the previous one has ended. */
   #probe(client: ClientConnection): void {
     if (this.#isOver || this.#disconnectTimer !== null) return;
     client.write('BEGIN', [['transaction', probeId]]);
@@ -178,7 +187,8 @@ export class RemoteConnection {
   #receive(frame: Frame): void {
     const { rabbit, listed, clock, admits } = this.#ports;
     const id = frame.header('message-id') ?? '';
-    const [subscription, destination] = [this.#idIn(frame, 'subscription'), frame.header('destination') ?? ''];
+    const subscription = this.#idIn(frame, 'subscription');
+    const destination = frame.header('destination') ?? '';
     const exchange = this.#exchanges.get(subscription);
     const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
     const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);

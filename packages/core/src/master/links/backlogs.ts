@@ -1,4 +1,14 @@
-// The messages that wait for unreachable brokers, or are bound to links that are down.
+/*
+ * Counts, reroutes and deletes a *backlog*: the topic messages for a broker that can't be reached. They are in two
+ * places:
+ *
+ * - Most wait in that broker's *forward queue*.
+ * - Some were *bound* to a link before it went down: they have left the queue, and wait for that link's answer.
+ *
+ * *Rerouting* puts the bound ones back into their forward queues, so that another link can take them. They stay bound
+ * as well, because the first link may have delivered them. For example, Nice's link to Lyon breaks with 50 bound
+ * messages. Nice also reaches Lyon through Paris, so `canReroute` is true. Lyon drops those that it gets twice.
+ */
 import { forwardQueueName, hostOf } from '@lockstep/kernel';
 
 import type { InterestGroup } from '../../links/remote-interests.ts';
@@ -44,6 +54,7 @@ export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonl
   return [...found.values()];
 }
 
+/** Counts the topics and patterns for which a broker has durable subscriptions. */
 export function countDurable({ byDestination }: InterestGroup): number {
   let count = 0;
   for (const { durable } of byDestination.values()) if (durable) count++;
@@ -67,6 +78,7 @@ interface Addressees {
   readonly hostsByBroker: ReadonlyMap<string, string>;
 }
 
+/** A cache for `reachesAddressee`, by the link's `BoundSeries`. */
 const addresseesBySeries = new WeakMap<object, Addressees>();
 
 /**
@@ -87,7 +99,10 @@ function reachesAddressee(local: LocalBroker, demand: NetworkDemand, link: strin
   return false;
 }
 
-/** See `LinkStore.canReroute`. Each turn asks this for each link that is down. */
+/**
+ * Whether another link could now take a topic message that is bound to this one. Each turn asks this for each link that
+ * is down.
+ */
 export function canReroute(local: LocalBroker, demand: NetworkDemand, router: MessageRouter, link: string): boolean {
   if (!reachesAddressee(local, demand, link)) return false;
   const nowMs = local.now();

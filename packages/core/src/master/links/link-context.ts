@@ -13,9 +13,16 @@ import { isKeptInterest, ReplacedBrokers } from './routing/replaced-brokers.ts';
 import type { LinkOutbox } from './transfers/link-outbox.ts';
 import { WaitingProposals } from './waiting-proposals.ts';
 
-/** What the parts of `MasterLinks` share. It is in the master's memory only, and the next master builds it anew. */
+/**
+ * What the parts of `MasterLinks` share. It is in the master's memory only, and the next master builds it anew.
+ *
+ * *Demand* says that a broker wants the messages of a destination, and a *route* is demand with the path to that
+ * broker. Neighbours announce routes, and grant *credit*: the number of queue messages that a link may send them.
+ */
 export interface LinkContext {
+  /** This broker's dispatcher, limits and log. */
   readonly local: LocalBroker;
+  /** This broker's id and incarnation. */
   readonly self: LinkedBroker;
   readonly options: MasterLinksOptions;
 
@@ -39,13 +46,16 @@ export interface LinkContext {
   /** Keeps what the links propose in order while the log accepts nothing. */
   readonly proposals: WaitingProposals;
   /**
-   * The series whose end `LinkReleases` has proposed, which may not be applied yet. A link must not continue such a
-   * series, because messages that it bound after that entry would be stuck.
+   * The series (`BoundSeries`) whose end an operator's release has proposed, which may not be applied yet. A link must
+   * not continue such a series, because messages that it bound after that entry would be stuck.
    */
   readonly releasedSeries: WeakSet<object>;
 }
 
-/** See `InterestRules.isAnnouncing`. The first part of an announcement names every broker behind the link. */
+/**
+ * Whether a link to the broker is up, and has not brought all of its demand yet. The first part of an announcement
+ * names every broker behind the link.
+ */
 function isAnnouncing(
   links: Iterable<Link<ForwardedMessage>>,
   demand: NetworkDemand,
@@ -62,7 +72,7 @@ export function createLinkContext(local: LocalBroker, self: LinkedBroker, option
   const links = new Map<string, Link<ForwardedMessage>>();
   const linkOptions = new Map<string, BrokerLink>();
   const demand = new NetworkDemand({ ...self, mastership: local.startPosition, networkTtl, founded: local.foundedAs });
-  const router = new MessageRouter(demand, links, replayDelay, local.forwards.routes);
+  const router = new MessageRouter(demand, links, replayDelay, local.forwards.networkLinks);
   const remoteDemand = new RemoteDemand({
     demand,
     router,
@@ -72,7 +82,7 @@ export function createLinkContext(local: LocalBroker, self: LinkedBroker, option
     now: () => local.now(),
   });
   const interests = new InterestSynchronizer(demand, local.state.interests.groups(), holdMs, local.now(), {
-    hasFilters: (host) => local.forwards.routes.hasFilters(host),
+    hasFilters: (host) => local.forwards.networkLinks.hasFilters(host),
     isCutOff: (interest) => isCutOff(local.forwards, demand, interest),
     isKept: (interest) => isKeptInterest(local.forwards, interest),
     isAnnouncing: (broker, host) => isAnnouncing(links.values(), demand, broker, host),

@@ -27,7 +27,8 @@ interface SeriesProposals {
 /**
  * Proposes the entries about links, with redundancy for the repair of a damaged log. An intact log never uses it.
  *
- * A bound message gets the next number of its series, so its number depends on all earlier entries. If one of those is
+ * A link's messages have consecutive numbers, its *series*. An entry *binds* a message to the next number, and a later
+ * one *settles* it with the receiver's answer. So a message's number depends on all earlier entries. If one of those is
  * lost, later messages would get other numbers than they were sent with, and a confirmation would delete the wrong one.
  * Each `SeriesEntry` therefore ends with a `SeriesNote`, from which the repair (`LinkRecovery`) restores the numbers.
  * The note describes the series after all earlier entries, including those in flight:

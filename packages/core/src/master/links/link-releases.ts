@@ -8,9 +8,15 @@ import { affectsFilters, isIncomingLink, isStillNeeded, linkOfReceived } from '.
 const removedCheckMs = 1000;
 
 /**
- * Deletes what the log keeps about a link: its series, and its entry in `NetworkLinks`, which records its peer and its
- * filter. Both outlast the link's connection and its entry in the settings, because the link may return. An operator
- * can release a link at any time. The master releases a removed link of its own once nothing depends on it.
+ * *Releases* a link: deletes what the log keeps about it. That is its series, with the numbered messages that wait for
+ * an answer, and its entry in `NetworkLinks`, which records its peer and its filter. Both outlast the link's connection
+ * and its entry in the settings, because the link may return.
+ *
+ * For example, an operator removes the link to Lyon while 3 messages wait for Lyon's answer. The link stays in the log.
+ * `lockstep links release` then returns the 3 messages to their queues, marked as redelivered.
+ *
+ * Invariant: only an operator's release can lose or repeat a message. The master releases a removed link by itself only
+ * when nothing depends on it.
  */
 export class LinkReleases {
   /** When `releaseRemoved` is due; Infinity: no removed link is left. */
@@ -31,9 +37,9 @@ export class LinkReleases {
   releaseRemoved(): void {
     const { local, links } = this.#context;
     if (local.now() < this.nextCheckMs) return;
-    const removed = local.forwards.routes.own.filter(({ name }) => !isIncomingLink(name) && !links.has(name));
-    for (const route of removed) {
-      if (!isStillNeeded(local, route)) this.release(route.name);
+    const removed = local.forwards.networkLinks.own.filter(({ name }) => !isIncomingLink(name) && !links.has(name));
+    for (const list of removed) {
+      if (!isStillNeeded(local, list)) this.release(list.name);
     }
     this.nextCheckMs = removed.length === 0 ? Infinity : local.now() + removedCheckMs;
   }
@@ -67,6 +73,7 @@ export class LinkReleases {
     return true;
   }
 
+  /** Whether the link keeps its entry in `NetworkLinks`. */
   #staysKnown(link: string, hadSeries: boolean): boolean {
     const { local, links } = this.#context;
     // A link of this broker stays in `NetworkLinks` as long as the settings have it.

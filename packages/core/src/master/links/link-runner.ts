@@ -17,9 +17,19 @@ import { LinkOutbox } from './transfers/link-outbox.ts';
 /**
  * Runs the links. A `Link` is a state machine without side effects: it takes an input, reads its `LinkStore`, and
  * returns actions. This class provides the store, and performs the actions on the connection, the outbox and the log.
+ *
+ * For example, a message arrives from Lyon. `step` gives it to the link, which returns the action `propose`, and the
+ * entry that stores the message goes to the log. At the first `tick` after the commit, the link returns the action
+ * `send` with its confirmation. That waits in the link's outbox until `sendPending` writes it to the connection.
+ *
+ * Invariant: the proposals of all links reach the log in the order of their actions (`WaitingProposals`), and an outbox
+ * holds only what is meant for the present connection.
  */
 export class LinkRunner {
-  /** A link has made the broker propose a new incarnation. */
+  /**
+   * A link has made the broker propose a new *incarnation*, the number that tells its present data from lost data. All
+   * links must then start again.
+   */
   hasRenewedIncarnation = false;
   readonly #context: LinkContext;
   readonly #connections: ConnectionPort;
@@ -137,6 +147,7 @@ export class LinkRunner {
     this.hasRenewedIncarnation = options.renewals.pace(this.#hostOf(name), () => local.renewIncarnation(known));
   }
 
+  /** Returns what the link may read. `LinkStore` describes each member. */
   #createStore(name: string): LinkStore<ForwardedMessage> {
     const { local, options, links, demand, interests, router, creditWatch, releasedSeries } = this.#context;
     return {

@@ -1,3 +1,15 @@
+/*
+ * Answers questions about links, mostly for operators. Nothing here changes any state.
+ *
+ * The log knows a link in three ways, also while it is down or after its removal from the settings:
+ *
+ * - It has a *series*: the numbers of the messages that this broker sends. Those without an answer are *bound*.
+ * - It has brought a series of the other broker.
+ * - `NetworkLinks` has a `LinkList` with its peer and its filter.
+ *
+ * For example, Lyon opens its link `hub` to this broker, where it is called `lyon/hub`. After a fail-over here, the new
+ * master has no such link until Lyon connects again, and `absentLinks` lists it from the log.
+ */
 import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
@@ -31,7 +43,8 @@ export function isIncomingLink(name: string): boolean {
 
 /**
  * Returns this broker's name for the link over which a series arrives. It applies only to links that other brokers
- * open.
+ * open. Such a name ends with its virtual host only if a link of another host had the plain name first, so both forms
+ * are tried.
  */
 export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link: string) => boolean): string {
   const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
@@ -54,15 +67,15 @@ function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boole
   const { peer } = exits[0]!;
   if (isOtherProduct(peer)) return false;
   return (
-    local.forwards.routes.own.some((other) => other.host === host && other.name !== name) ||
+    local.forwards.networkLinks.own.some((other) => other.host === host && other.name !== name) ||
     incomingSeries(local).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
   );
 }
 
 /** Whether the link can be a way around a filter that this broker knows. */
 export function affectsFilters(local: LocalBroker, link: string): boolean {
-  const route = local.forwards.routes.ofLink(link);
-  return route !== undefined && local.forwards.routes.hasFilters(route.host) && canBeDetour(local, route);
+  const list = local.forwards.networkLinks.ofLink(link);
+  return list !== undefined && local.forwards.networkLinks.hasFilters(list.host) && canBeDetour(local, list);
 }
 
 /**
@@ -71,15 +84,15 @@ export function affectsFilters(local: LocalBroker, link: string): boolean {
  * with a narrower filter is added, messages that wait for the removed link count as stopped on every way, and are
  * dropped. And messages that the removed link's own filter stops would fill the forward queues.
  */
-export function isStillNeeded(local: LocalBroker, route: LinkList): boolean {
+export function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
   if (
-    canBeDetour(local, route) ||
-    (local.state.seriesOf(route.name)?.size ?? 0) > 0 ||
-    local.proposer.isSeriesChanging(route.name)
+    canBeDetour(local, list) ||
+    (local.state.seriesOf(list.name)?.size ?? 0) > 0 ||
+    local.proposer.isSeriesChanging(list.name)
   )
     return true;
   const isBehind = (broker: string, host: string): boolean =>
-    local.forwards.routes.allLinksTo(broker, host).includes(route.name);
+    local.forwards.networkLinks.allLinksTo(broker, host).includes(list.name);
   return (
     local.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
     local.state.interests.groups().some((group) => isBehind(group.broker, group.host) && countDurable(group) > 0)
@@ -99,14 +112,15 @@ export function absentLinks(
   const names = new Set<string>();
   for (const name of local.state.bound.keys())
     if (isIncomingLink(name) || (local.state.seriesOf(name)?.size ?? 0) > 0) names.add(name);
-  for (const { name, host } of local.forwards.routes.own) if (local.forwards.routes.hasFilters(host)) names.add(name);
+  for (const { name, host } of local.forwards.networkLinks.own)
+    if (local.forwards.networkLinks.hasFilters(host)) names.add(name);
   for (const id of incomingSeries(local)) names.add(linkOfReceived(local, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
       const series = local.state.seriesOf(name);
-      const route = local.forwards.routes.ofLink(name);
-      const peer = series?.peer.broker ?? route?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
+      const list = local.forwards.networkLinks.ofLink(name);
+      const peer = series?.peer.broker ?? list?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
       return {
         name,
         state: 'waiting',
@@ -121,19 +135,19 @@ export function absentLinks(
 }
 
 /**
- * Returns the links between other brokers, as these have last announced them. Each is listed once, under the name of the
- * own link that begins the shortest way to it.
+ * Returns the links between other brokers, as these have last announced them. Each is listed once, under the name of
+ * the own link that begins the shortest way to it.
  */
-export function findFurtherLinks(routes: NetworkLinks): ReadonlyMap<string, readonly FurtherLink[]> {
-  const found = new Map(routes.own.map(({ name }): [string, FurtherLink[]] => [name, []]));
-  for (const host of new Set(routes.own.map((one) => one.host))) {
+export function findFurtherLinks(networkLinks: NetworkLinks): ReadonlyMap<string, readonly FurtherLink[]> {
+  const found = new Map(networkLinks.own.map(({ name }): [string, FurtherLink[]] => [name, []]));
+  for (const host of new Set(networkLinks.own.map((one) => one.host))) {
     // The own link towards each broker, the nearest brokers first.
     const reached = new Map<string, string>();
-    for (const { name, exits } of routes.own.filter((one) => one.host === host))
+    for (const { name, exits } of networkLinks.own.filter((one) => one.host === host))
       for (const { peer } of exits) reached.set(peer, name);
     const listed = new Set<string>();
     for (const [from, link] of reached)
-      for (const { peer: to } of routes.ofBroker(from, host)?.exits ?? []) {
+      for (const { peer: to } of networkLinks.ofBroker(from, host)?.exits ?? []) {
         if (!reached.has(to)) reached.set(to, link);
         const ends = [from, to].toSorted().join();
         if (!listed.has(ends)) found.get(link)!.push({ from, to });
@@ -145,7 +159,9 @@ export function findFurtherLinks(routes: NetworkLinks): ReadonlyMap<string, read
 
 type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
 
-/** Lists the brokers that take messages of the queue, and how many each takes now. `isDeclared`: it is declared here. */
+/**
+ * Lists the brokers that take messages of the queue, and how many each takes now. `isDeclared`: it is declared here.
+ */
 export function remoteCapacityFor(
   queue: string,
   isDeclared: boolean,

@@ -31,8 +31,8 @@ import { UnstoredRouter } from './topics/unstored-router.ts';
 import type { LinkOverflow } from './transfers/link-overflows.ts';
 
 /**
- * All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. This class decides
- * the order of the work, and its parts do it:
+ * All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. This class
+ * decides the order of the work, and its parts do it:
  *
  *   `LinkRunner`      steps each link, and performs its actions
  *   `DemandExchange`  carries demand and credit between the links and this broker
@@ -48,6 +48,12 @@ import type { LinkOverflow } from './transfers/link-overflows.ts';
  * 3. In the first `processTurn` after the commit, the link finds a new number in its series, and puts the transfer into
  *    its outbox. The end of that turn sends it.
  * 4. `notify` brings Lyon's confirmation. The link proposes to settle the number, which deletes the message here.
+ *
+ * *Demand* says that a broker wants a destination, and *credit* how many queue messages it allows a link to send. A
+ * message is *bound* from the time when it gets a number in the link's *series* until the receiver's answer is logged.
+ * An *interest* is demand for a topic that the log keeps, so that it outlasts the link.
+ *
+ * Invariant: whatever must survive a fail-over is in the log. The next master builds new links from it.
  */
 export class MasterLinks {
   readonly #context: LinkContext;
@@ -212,6 +218,7 @@ export class MasterLinks {
     return linkRefusals(links, local.now());
   }
 
+  /** The messages that are too large to reach a broker. */
   get oversized(): readonly OversizedMessages[] {
     return [...this.#forwards.oversized.list(), ...this.#context.local.binder.listOversized()];
   }
@@ -228,19 +235,20 @@ export class MasterLinks {
     return awayBacklogs(local, demand);
   }
 
+  /** The brokers that have lately started without their data, so that their durable subscriptions have ended. */
   get endedSubscriptions(): readonly EndedSubscriptions[] {
     const { local, replaced } = this.#context;
     return replaced.listEnded(local.now());
   }
 
-  /** See `TransferWriter.overflows`. */
+  /** The full queues that have lately missed topic messages from links. */
   get overflows(): readonly LinkOverflow[] {
     return this.#context.local.writer.overflows;
   }
 
-  /** See `findFurtherLinks`. */
+  /** The links between other brokers, by the link of this broker that leads towards them. */
   get furtherLinks(): ReadonlyMap<string, readonly FurtherLink[]> {
-    return findFurtherLinks(this.#context.local.forwards.routes);
+    return findFurtherLinks(this.#context.local.forwards.networkLinks);
   }
 
   // What operators command.
@@ -264,7 +272,10 @@ export class MasterLinks {
     return true;
   }
 
-  /** See `ReplacedBrokers.handOver`. It applies to all virtual hosts in which that broker is reached. */
+  /**
+   * Gives a broker that has returned without its data the messages that were kept for its former subscribers, as far as
+   * it durably wants their topics now. Returns the number of these topics and patterns.
+   */
   handOverBacklog(broker: string): number {
     const { demand, replaced } = this.#context;
     let topics = 0;
@@ -276,7 +287,7 @@ export class MasterLinks {
     return topics;
   }
 
-  /** See `OversizedForwards.discard`. */
+  /** Deletes the topic messages that are too large for the broker, and returns their number; null: try again later. */
   discardOversized(broker: string): number | null {
     return this.#forwards.oversized.discard(broker);
   }

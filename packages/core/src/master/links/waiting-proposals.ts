@@ -5,7 +5,14 @@ import type { UnstoredMessages } from './topics/unstored-messages.ts';
 /** Returns false if the log accepts nothing now, and nothing has happened. */
 type Proposal = () => boolean;
 
-/** Makes proposals in the order of the calls. They wait while the log accepts nothing. */
+/**
+ * Makes the links' proposals to the log in the order of the calls. They wait while the log accepts nothing, for example
+ * because too many entries are uncommitted, and the links call `retry` in each turn.
+ *
+ * Invariant: no proposal overtakes an earlier one. For example, a link brings the stored message S and then the
+ * non-stored message N. N needs no entry, but if S has to wait, N waits here behind it, so that subscribers get both in
+ * order.
+ */
 export class WaitingProposals {
   readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
   readonly #waiting: { readonly proposal: Proposal; readonly unstored: ForwardedMessage | null }[] = [];
@@ -35,6 +42,7 @@ export class WaitingProposals {
     while (this.#waiting[0]?.proposal() === true) this.#unstoredBytes -= memoryOf(this.#waiting.shift()!.unstored);
   }
 
+  /** Forgets all that waits. The senders repeat their stored messages, so only the non-stored ones are lost. */
   close(): void {
     for (const { unstored } of this.#waiting.splice(0))
       if (unstored !== null) this.#drops.countDropped(unstored, 'link-down');

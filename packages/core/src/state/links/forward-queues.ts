@@ -1,4 +1,15 @@
-// The queues in which topic messages and replies wait for linked brokers: ADR 0044.
+/*
+ * The *forward queues* (ADR 0044). A stored topic message or a reply for another broker waits in that broker's forward
+ * queue until a link takes it. The replicated state calls these functions while it applies the log.
+ *
+ * For example, the message at position 40 is for Lyon and Nice. `addForward` puts it into /forward/lyon and
+ * /forward/nice, which share its record in the log. One link leads to both brokers, so `takeForward` removes it from
+ * both queues, and returns one `TopicCopy` for the link. When the receiver has stored that copy, `countCopyLeft`
+ * follows. After a refusal, `addForward` puts it back.
+ *
+ * Invariant: a queue's *account*, which counts the messages that enter and leave, still has a message while a link
+ * holds it. Each queue and each copy holds one reference to the record.
+ */
 import { forwardQueueName, isForwardQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
@@ -34,6 +45,7 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
     const traits = { deadLetter: null, expiresAtMs, notBeforeMs: 0, group: 0, forward };
     messages.retainShared(position, size);
     messages.add(queue, defaultPriority, position, size, sharedFlag, traits);
+    // The message is older than the entry that is being applied, so readers of the queue may have passed its place.
     if (how !== 'new' && position < state.applied) messages.lateArrivals.add(queue, position);
     if (position < state.applied)
       links.changes?.late.push({ queue: queue.name, position, isOversized: how === 'oversized' });
@@ -100,7 +112,10 @@ export function listForwards(state: ReplicatedState): readonly TopicCopy[] {
     .map(([position, brokers]) => describeForward(state, position, brokers.sort())!);
 }
 
-/** See `ReplicatedLinkState.hasQueues`. Has no effect the second time. */
+/**
+ * Applies the entry from which forward queues have accounts and expiry, which data of older versions lacks. The
+ * accounts begin with the present messages. Has no effect the second time.
+ */
 export function beginForwardQueues(state: ReplicatedState): void {
   if (state.links.hasQueues) return;
   state.links.queuesSince = state.applied;

@@ -11,10 +11,15 @@ interface SharedWay extends ForwardWay {
 }
 
 /**
- * Keeps one `ForwardWay` for each combination of topic, origin and path, so that a waiting message needs no object of
- * its own. The content is derived from the messages in the forward queues.
+ * Saves memory in the forward queues, where topic messages wait for other brokers. A `ForwardWay` is a message's topic,
+ * the broker that has published it, and the brokers that it has passed. For example, a million messages of /topic/news
+ * from Paris share one such object.
+ *
+ * Invariant: a way is in `#firstByTopic`, and counts in the broker's costs, exactly while a waiting message refers to
+ * it.
  */
 export class ForwardWays {
+  /** The ways of each topic, as a linked list. Most topics have one. */
   readonly #firstByTopic = new Map<string, SharedWay>();
   readonly #costs: CostAccount;
   /**

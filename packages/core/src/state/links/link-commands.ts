@@ -38,8 +38,19 @@ import type { ReplicatedState } from '../replicated-state.ts';
 type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
 
 /**
- * Applies the log's entries about links to other brokers. An outdated entry has no effect, because a new master may
- * propose its predecessor's entries again.
+ * Applies the log's entries about links to other brokers, on every node. A link numbers its messages, and these numbers
+ * form a *series*. For example, Paris sends a message of /queue/jobs to Lyon:
+ *
+ *   at      entry          effect
+ *   Paris   bind           The message leaves its queue, and is *bound* as number 7 of the link's series.
+ *   Lyon    takeOver       7 follows 6, so the message enters /queue/jobs there.
+ *   Paris   settleSeries   The bound message is deleted. If Lyon had refused it, it would return to its old place.
+ *
+ * A topic's message waits in the *forward queue* of each broker that wants it, and is bound with `bindTopic`. A
+ * `BoundCopy` has `place` if it comes from an ordinary queue, and `forward` if it comes from forward queues.
+ *
+ * Invariants: a bound message holds one reference to its record in the log, until it is deleted or returns. An outdated
+ * entry has no effect, because a new master may propose its predecessor's entries again.
  */
 export class LinkCommands {
   readonly #state: ReplicatedState;
@@ -47,6 +58,7 @@ export class LinkCommands {
   readonly #lost: LostEntries;
   /** In a damaged log: the position of the last message that each series has accepted. */
   readonly #lastTaken = new Map<ReceivedSeries, number>();
+  /** Takes the entries instead of `#applyEntry` while a damaged log is being repaired. */
   readonly recovery: LinkRecovery;
 
   constructor(state: ReplicatedState, lost: LostEntries) {
@@ -109,7 +121,7 @@ export class LinkCommands {
       case 'founding':
         return setFounding(links.foundings, entry.founding);
       case 'route':
-        return void links.routes.set(entry.route);
+        return void links.networkLinks.set(entry.route);
       case 'interests':
         for (const change of entry.changes) links.setInterest(change);
         break;
@@ -121,10 +133,12 @@ export class LinkCommands {
    * to local subscribers of a topic.
    */
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
+    // Skips the length of the head.
     input.number();
     const routing = readReceivedMessageHead(input);
     const { series, number, settled, refusal } = routing;
     const received = this.#findReceived(series);
+    // A lost entry may have had the previous numbers, so the first transfer after it may leave a gap.
     const followsLoss = this.#lost.lastPosition > (this.#lastTaken.get(received) ?? 0);
     if (followsLoss) received.skipTo(series, number);
     if (!received.take(series, number, settled, refusal)) return false;
@@ -135,10 +149,12 @@ export class LinkCommands {
     const part = read();
     this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
     const { destination } = part;
+    // A queue's message is addressed to no broker.
     if (routing.to.length === 0) {
       this.#store(part, splitComposite(destination), null, history);
       return false;
     }
+    // A topic message or a reply names its brokers, each with a number that shows whether the message is a repetition.
     const self = this.#links.self.broker || this.recovery.broker;
     const mine = routing.to.find(([broker]) => broker === self);
     const route = `${receivedSeriesKey(series)} ${routing.path.join()}`;
@@ -241,6 +257,10 @@ export class LinkCommands {
     bound.set(link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
   }
 
+  /**
+   * Moves messages from their queues into the link's series. If a message or the series is gone, the master learns of
+   * it through `changes`, and takes the message's credit back.
+   */
   #bind({ type, link, messages }: Entry<'bind' | 'bindExclusive'>): void {
     const series = this.#links.bound.get(link)?.series;
     for (const { queue: name, position, creditKey } of messages) {
@@ -269,6 +289,7 @@ export class LinkCommands {
     return { destination: queue.name, creditKey, position, size, place, forward: null };
   }
 
+  /** Like `#bind`, for forward queues. A message that can't be bound stays there, and the links must read it again. */
   #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
     const series = this.#links.bound.get(link)?.series;
     const { changes } = this.#links;
@@ -295,7 +316,10 @@ export class LinkCommands {
 
   /**
    * Runs `settle`, and deletes or returns the messages that it releases. A rerouted topic copy is not returned, because
-   * `reroute` has already put it back into its forward queues.
+   * `#reroute` has already put it back into its forward queues.
+   *
+   * `isDoubtful`: the receiver may have delivered messages for which it has not answered, so these count as
+   * redelivered.
    */
   #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
     const rerouted = new Set<BoundCopy>();
@@ -309,6 +333,7 @@ export class LinkCommands {
       this.#state.messages.releaseShared(item.position, item.size);
     }
     for (const { item, reason } of back) {
+      // `gone`: the receiver has deleted the destination, so the message is deleted too. Null: there was no answer.
       const mayBeDelivered = isDoubtful && reason === null;
       if (mayBeDelivered && item.forward !== null)
         this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
@@ -339,6 +364,7 @@ export class LinkCommands {
     return undefined;
   }
 
+  /** The link is down. Its topic messages return to their forward queues for other links, and stay bound as well. */
   #reroute(id: SeriesId): void {
     const bound = this.#findBound(id);
     if (bound === undefined) return;

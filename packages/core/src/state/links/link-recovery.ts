@@ -22,7 +22,9 @@ export interface LogLosses {
   readonly messages?: ReadonlySet<number>;
 }
 
+/** An entry that binds messages: `bind`, `bindExclusive` or `bindTopic`. */
 type BindEntry = Extract<LinkEntry, { messages: unknown }>;
+/** An entry with the receiver's answer: `settleSeries` or `endSeries`. */
 type AnswerEntry = Extract<LinkEntry, { refused: unknown }>;
 type SharedRecord = Pick<BoundCopy, 'position' | 'size'>;
 
@@ -43,12 +45,17 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
 }
 
 /**
- * Applies the entries about links that follow a lost entry, during the repair of a log. See "Lost entries" in
- * docs/internals/federation.md.
+ * Applies the entries about links that follow a lost entry, during the repair of a damaged log. A link gives its
+ * messages the consecutive numbers of a *series*, and a message with a number is *bound*. Each entry that binds or
+ * settles ends with a `SeriesNote`, which repeats the numbers for this purpose.
  *
- * The receiver confirms messages by their numbers, so each message must keep the number with which it was sent. For
- * example, a lost entry has bound message A as number 7, and the next entry binds B as 8. If B became 7, the receiver's
- * confirmation of A would delete B. So 7 is filled with a gap (`isGap`), and B keeps 8.
+ * Invariant: each message keeps the number with which it was sent, because the receiver confirms messages by number.
+ * For example, a lost entry has bound message A as number 7, and the next entry binds B as 8. If B became 7, the
+ * receiver's confirmation of A would delete B. So 7 is filled with a gap (`isGap`), and B keeps 8. A is still in its
+ * queue, and `finish` marks it as redelivered.
+ *
+ * The repair calls `lose` for each lost entry, `apply` for each later entry about links, and `finish` at the end. Where
+ * the outcome of a message is unknown, it is sent again rather than lost.
  */
 export class LinkRecovery {
   /** The broker's id from its data directory. The state may lack the id, because the entry that sets it may be lost. */
@@ -56,6 +63,7 @@ export class LinkRecovery {
   readonly #state: ReplicatedState;
   readonly #apply: (entry: LinkEntry) => void;
   #isActive = false;
+  /** An entry about links has followed the first loss. */
   #hasLinkEntries = false;
   /**
    * The positions of lost entries that may be about links. A position is removed when a later entry binds it, which
@@ -106,6 +114,7 @@ export class LinkRecovery {
     yield* byPosition.values();
   }
 
+  /** The entry at that position is lost. */
   lose(position: number): void {
     this.#isActive = true;
     this.#unknown.add(position);
@@ -138,6 +147,7 @@ export class LinkRecovery {
     const { links, applied } = this.#state;
     for (const position of messages ?? []) this.#unknown.delete(position);
     if (links.hasLinked || this.#hasLinkEntries) {
+      // A lost entry can only have bound messages that are older than itself.
       let lastUnknown = isEndLost ? applied + 1 : 0;
       for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
       this.#markQueued(lastUnknown, isTopicBacklog);
@@ -189,6 +199,7 @@ export class LinkRecovery {
     links.bound.set(id.link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
   }
 
+  /** Binds the entry's messages under the numbers that follow the note's `last`. */
   #bind(entry: BindEntry, note: SeriesNote | null): void {
     for (const { position } of entry.messages) this.#unknown.delete(position);
     const { link } = entry;
@@ -229,6 +240,7 @@ export class LinkRecovery {
   #bindAfter(last: number, record: SharedRecord | null, entry: BindEntry): void {
     const { bound } = this.#state.links;
     const { series } = bound.get(entry.link)!;
+    // Gaps fill the numbers up to `through`. An empty series needs none, because it can begin at any number.
     const through = record === null ? last + 1 : last;
     const shared = record ?? series.at(series.last);
     if (series.size > 0) while (series.last < through) series.bind(this.#createGap(shared!));
@@ -270,6 +282,7 @@ export class LinkRecovery {
     this.#apply({ ...entry, refused: [...entry.refused, ...doubtful] });
   }
 
+  /** Every bound copy holds a record of the log, so a gap borrows that of another message. */
   #createGap({ position, size }: SharedRecord): BoundCopy {
     this.#state.messages.retainShared(position, size);
     const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, expiresAtMs: 0, to: [] };

@@ -104,9 +104,21 @@ const endedMax = 1000;
 const noBrokers: readonly never[] = [];
 
 /**
- * The agreed state between this logical broker and those to which it has links: docs/internals/federation.md. Part of
- * the replicated state, and empty without links. Each message here keeps its record like a queue
- * (`MessageStore.retainShared`).
+ * What this logical broker's log says about its links to other brokers. It is empty without links. It has three parts:
+ *
+ * - **Transfers.** A link gives its messages the consecutive numbers of a *series*. `bound` has the messages that this
+ *   broker has numbered and that wait for an answer, and `received` the progress in the series of other brokers.
+ * - **Topics.** `interests` says which brokers want a topic, and `networkLinks` which filters lie on the way. A topic's
+ *   message can take several links, so it has a further number for each receiving broker: `numbers` assigns these, and
+ *   `seen` recognizes repetitions.
+ * - **Identity.** `self` has the broker's id and its *incarnation*, a number that rises when it loses data.
+ *
+ * For example, Lyon has an interest in /topic/news, and a message is published here. `brokersFor` names Lyon, and
+ * `assignNumbers` gives the message the number 3 for Lyon. The link binds it as 7 of its series. Lyon's `received` then
+ * moves to 7, and its `noteSeen` finds that 3 is new.
+ *
+ * Invariant: only applied entries change these fields, so all nodes agree on them, unless a field says otherwise. A
+ * bound message keeps its record in the log, like a message in a queue (`MessageStore.retainShared`).
  */
 export class ReplicatedLinkState {
   /** This broker's identity for others. The incarnation is 0 until the broker has had a link. */
@@ -122,8 +134,8 @@ export class ReplicatedLinkState {
   readonly numbers: Map<string, number> = new Map();
   /** The position of the entry from which `hasQueues` is true; 0: there is none. */
   queuesSince = 0;
-  readonly routes: NetworkLinks = new NetworkLinks();
-  /** By name. */
+  readonly networkLinks: NetworkLinks = new NetworkLinks();
+  /** The brokers that were set up with empty data, by `Founding.name`. */
   readonly foundings: Map<string, Founding> = new Map();
   readonly interests: RemoteInterests = new RemoteInterests();
   /** The topics whose last durable subscription was deleted, in the order of these deletions. */
@@ -159,8 +171,8 @@ export class ReplicatedLinkState {
   }
 
   /**
-   * False: members may run a version without forward queues. Only the commands of links change these queues then, and
-   * they have no expiry and no accounts.
+   * Whether the *forward queues*, in which topic messages wait for other brokers, have expiry and accounts like other
+   * queues. Data of older versions lacks the entry that begins this, and the master proposes it when its links open.
    */
   get hasQueues(): boolean {
     return this.queuesSince > 0;
@@ -200,7 +212,9 @@ export class ReplicatedLinkState {
     this.paused = paused;
   }
 
+  /** Notes that a message of the group, or for the exclusive consumer, was bound to the link. */
   noteOwner(owner: OwningLink): void {
+    // The lowest bit of a group's key marks the message that closes the group. The group then has no owner.
     const closesGroup = owner.group % 2;
     const key = `${owner.group - closesGroup} ${owner.queue}`;
     this.owningLinks.delete(key);
@@ -238,24 +252,24 @@ export class ReplicatedLinkState {
    * assumes that the interests which they cut off have already ended.
    */
   isExcluded(destination: string, broker: string, path: readonly string[], proposed?: NetworkLinks): boolean {
-    const routes = proposed ?? this.routes;
+    const networkLinks = proposed ?? this.networkLinks;
     const host = hostOf(destination);
-    if (!routes.hasFilters(host) || routes.linksTo(destination, broker, path).length > 0) return false;
+    if (!networkLinks.hasFilters(host) || networkLinks.linksTo(destination, broker, path).length > 0) return false;
     // If no known way admits the broker's demand either, the demand has arrived over a way that is unknown here, and
     // the message may be able to take that way.
     const isAdmitted = (demand: string): boolean =>
-      routes.linksTo(demand, broker, noBrokers).length > 0 || proposed?.stops(demand, broker, noBrokers) === true;
-    const isKnown = routes.allLinksTo(broker, host).length > 0 && this.hasAllLinks(routes);
+      networkLinks.linksTo(demand, broker, noBrokers).length > 0 || proposed?.stops(demand, broker, noBrokers) === true;
+    const isKnown = networkLinks.allLinksTo(broker, host).length > 0 && this.hasAllLinks(networkLinks);
     return isKnown && this.interests.covering(destination, broker).every(isAdmitted);
   }
 
   /**
-   * Whether `routes` has every link of this broker that has a series. A link is missing there if it has not connected
-   * since the upgrade to feature level 7.
+   * Whether `networkLinks` has every link of this broker that has a series. A link is missing there if it has not
+   * connected since the upgrade to feature level 7.
    */
-  hasAllLinks(routes: NetworkLinks): boolean {
+  hasAllLinks(networkLinks: NetworkLinks): boolean {
     return [...this.bound].every(
-      ([link, { series }]) => routes.ofLink(link) !== undefined || isRemovalSeries(series.id),
+      ([link, { series }]) => networkLinks.ofLink(link) !== undefined || isRemovalSeries(series.id),
     );
   }
 

@@ -5,10 +5,20 @@ import type { DemandUsage } from './demand-memory.ts';
 import { comparePaths, isStoredRoute } from './demand-route.ts';
 import type { BrokerAnnouncement, DemandAnnouncement, DemandRoute } from './demand-route.ts';
 
-/** The routes to other brokers that each neighbour has announced. */
+/**
+ * The routes that each neighbour has announced. A *route* says that a broker wants a destination, and by which path it
+ * can be reached.
+ *
+ * For example, Lyon wants /queue/jobs. This broker hears of it over the link `direct` with the path [lyon], and over
+ * `hub` with [paris, lyon]. It keeps both, and `findBest` returns the first. When `direct` breaks, the second takes
+ * over without a new announcement.
+ *
+ * Invariants: no inner map is empty, and `#costs` has the memory of exactly the routes that are kept.
+ */
 export class AnnouncedRoutes {
   /** By broker, link and destination. A hub has many links, but few of them lead to the same broker. */
   readonly #byBroker = new Map<string, Map<string, Map<string, DemandRoute>>>();
+  /** By link. */
   readonly #costs = new Map<string, RouteCost>();
 
   /**

@@ -22,11 +22,30 @@ export interface AnnouncementProgress {
   readonly isWithinBatch: boolean;
 }
 
-/** The routes that one neighbour knows, and those that may have changed since. */
+/**
+ * Decides what this broker announces next to one neighbour. A *route* says that a broker wants a destination. Each
+ * broker also has two routes that need no consumer: one for replies to its temporary destinations (`#temporary`), and
+ * its *general route* (`#presence`), which means "I can be reached, and that was all I want".
+ *
+ * Changes are announced in numbered *batches*, and a large batch in several *parts*. For example, Lyon has 2,500 routes
+ * when the link connects, and a part may have 1,000:
+ *
+ *   part   batch   routes
+ *   1      1       Lyon's route for replies, and 999 others
+ *   2      1       1,000 more. A client subscribes meanwhile, which waits in `#changes`.
+ *   3      1       the rest, and the general route last. This completes the first announcement.
+ *   4      2       the new subscription
+ *
+ * Invariants:
+ *
+ * - A route that differs from `#announced` is marked in `#batch`, `#changes` or `#unlisted`.
+ * - A broker's general route follows its other routes, because the neighbour then ends the durable demand that was not
+ *   named.
+ */
 export class Announcements implements AnnouncementProgress {
   readonly #presence: string;
   readonly #temporary: string;
-  /** By broker, then destination. */
+  /** What the neighbour knows, by broker and then destination. */
   readonly #announced = new Map<string, Map<string, DemandRoute>>();
   /**
    * The changes that are being announced. Later changes wait in `#changes`, so that a batch ends even while demand
@@ -34,10 +53,12 @@ export class Announcements implements AnnouncementProgress {
    */
   #batch: Changes = new Map();
   #changes: Changes = new Map();
-  /** See `markAll`. */
+  /** The brokers for which `markAll` was called, each with the function that will list its destinations. */
   readonly #unlisted = new Map<string, () => Iterable<string>>();
+  /** The number of `#batch`, or of the last one; 0: none has begun. */
   #batchNumber = 0;
   #awaitedBatch = 1;
+  /** The first announcement has had its last part. */
   #isComplete = false;
 
   /** `host`: the virtual host of the link. */
@@ -168,6 +189,10 @@ export class Announcements implements AnnouncementProgress {
     this.#unlisted.delete(broker);
   }
 
+  /**
+   * Compares the marked routes of a broker with what the neighbour knows, and returns the differences. A route whose
+   * `want` is null says that the demand has ended, while `unset` only says that the route is gone.
+   */
   #announceBroker(
     broker: string,
     destinations: ReadonlyMap<string, DemandRoute | undefined>,

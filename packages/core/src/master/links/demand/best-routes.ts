@@ -15,8 +15,11 @@ const arrayBytes = 160;
 const routeBytes = 8;
 
 /**
- * The best route for each destination and each broker with demand for it. Patterns are found by the names that they
- * match, too.
+ * For each destination, the brokers that want its messages, each with the best of the routes that neighbours have
+ * announced. For example, Lyon wants /queue/jobs.a, and Nice the pattern /queue/jobs.>. `routesNamed` /queue/jobs.a
+ * then finds Lyon, and `routesFor` both.
+ *
+ * A route whose `want` is null says that the demand has ended. Only `has` and `get` see such a route.
  */
 export class BestRoutes {
   readonly #table = new DemandTable<FoundRoute>();
@@ -64,6 +67,7 @@ export class BestRoutes {
 
 const exceptSets = new WeakMap<readonly string[], ReadonlySet<string>>();
 
+/** Whether the demand for a pattern leaves this queue out, for example because the queue is paused there. */
 function isExcepted(queue: string, { want }: DemandRoute): boolean {
   const names = want?.except;
   if (names === undefined) return false;

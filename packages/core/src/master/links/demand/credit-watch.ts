@@ -15,6 +15,7 @@ const examinedPerTurnMax = 500;
 interface WatchedKeys {
   /** The virtual host of the link, and of all its keys. */
   readonly host: string;
+  /** Credit keys that the next turn examines once. */
   readonly changed: Set<string>;
   /** Credit keys that are examined in every turn, because no event announces their capacity. */
   readonly polled: Set<string>;
@@ -26,12 +27,26 @@ interface WatchedKeys {
   isBehind: boolean;
 }
 
-/** Tracks the destinations for which each link may have to grant new credit. Idle ones cost a turn nothing. */
+/**
+ * Finds out for which destinations a link may have to grant new credit, and how many messages this broker can take for
+ * each. *Credit* is the number of queue messages that a neighbour may send. It is counted for each *credit key*: a
+ * queue or pattern with consumers here, or at brokers behind other links.
+ *
+ * For example, a worker here has a prefetch of 10 for /queue/jobs:
+ *
+ * 1. It subscribes, so the key is `changed`. `receiverCapacities` yields 10, and the link grants that.
+ * 2. Ten messages arrive. The key is `polled` until their entries are applied, and is then `busy`.
+ * 3. The worker acknowledges them. `markCapacity` makes the key `changed`, and the link grants more.
+ *
+ * Invariant: a key whose credit could grow is in one of the three sets, or an event will put it there. An idle key is
+ * in none, and costs a turn nothing.
+ */
 export class CreditWatch {
   readonly #capacity: LocalCapacityTracker;
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
   readonly #blocked: Pick<RemoteDemand, 'waitsForLink'>;
+  /** By link, for the links that are up. */
   readonly #watched = new Map<string, WatchedKeys>();
 
   constructor(
@@ -93,7 +108,9 @@ export class CreditWatch {
     for (const { changed, busy } of this.#watched.values()) if (busy.has(queue)) changed.add(queue);
   }
 
-  /** See `LinkStore.receiverCapacities`. `peer`: the broker behind the link. */
+  /**
+   * Yields what this broker can accept over the link, for the credit keys that are due. `peer`: the link's other end.
+   */
   *receiverCapacities(link: string, peer: string): Iterable<ReceiverCapacity> {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
@@ -101,6 +118,7 @@ export class CreditWatch {
       const { waiting, transitRoom, ...capacity } = this.#capacity.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueRoom } = capacity;
       let hasBacklog = false;
+      // Adds up what the other links could pass on. If the queue waits for such a link, its waiting messages count too.
       const forwardable = this.#router.forwardableFor(creditKey, peer, (next) => {
         if (!this.#blocked.waitsForLink(creditKey, next)) return null;
         hasBacklog = true;

@@ -17,6 +17,16 @@ import type { SourceOutages } from '../topics/source-outages.ts';
  *   local clients    ->  `updateLocalDemand`  ->  `NetworkDemand`  ->  announcements to neighbours
  *   announcements    ->  `NetworkDemand`  ->  `applyRemoteDemand`  ->  topics: interests in the log
  *                                                                      queues: the dispatcher
+ *
+ * *Demand* says that a broker wants a destination, and *credit* how many queue messages it allows a link to send. An
+ * *interest* is demand for a topic that the log keeps while the link is down. A broker's *general route* ends its
+ * announcement, and lists its links.
+ *
+ * For example, Lyon announces /topic/news and /queue/jobs. The first becomes an entry of the log, from which on the
+ * topic's messages are kept for Lyon. The second gives the queue a consumer that stands for the link.
+ *
+ * Invariant: an announcement's interests are proposed before the link's next message, so that a reply to that message
+ * finds its subscriber.
  */
 export class DemandExchange {
   /** The dispatcher may have messages for links, so another turn is due. Each turn begins by clearing it. */

@@ -1,3 +1,11 @@
+/*
+ * Estimates the memory that the demand of other brokers takes. This broker can't refuse a subscription that a client
+ * makes elsewhere, so it closes a link whose announcement would not fit.
+ *
+ * Demand is kept in two forms: as a *route*, in the master's memory while the link is up, and for a topic also as an
+ * *interest* in the replicated state. For example, 100 MB are allowed, and the other links use 50 MB. The demand behind
+ * one more link may then take 40 MB.
+ */
 import { isTopic } from '@lockstep/kernel';
 
 import { patternBytesOf } from '../../../links/demand-table.ts';
@@ -25,6 +33,7 @@ export class RouteCost {
   #bytes = 0;
   #bytesPerLink = 0;
 
+  /** Counts a route that is added (1) or removed (-1), with its selectors and the names that it lists. */
   add(route: DemandRoute | undefined, sign: 1 | -1): void {
     if (route === undefined) return;
     const { destination, want } = route;
@@ -62,7 +71,9 @@ export interface DemandUsage {
 /** Whether a broker with `bytesMax` for the demand of others accepts an announcement. */
 export function fitsDemand(bytesMax: number, ...parts: readonly DemandUsage[]): boolean {
   const sum = (key: keyof DemandUsage): number => parts.reduce((bytes, part) => bytes + part[key], 0);
-  const [all, own, added] = [sum('all'), sum('own'), sum('added')];
+  const all = sum('all');
+  const own = sum('own');
+  const added = sum('added');
   return added <= 0 || own + added <= linkShare * (bytesMax - (all - own));
 }
 

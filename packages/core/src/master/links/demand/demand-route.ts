@@ -71,8 +71,8 @@ export interface LocalDemand {
 }
 
 /**
- * A broker's demand for a destination, as it is announced. The fields of `LocalDemand` describe its consumers. A general
- * route has no consumers, and uses `filters`, `links` and `founded` to describe the broker itself.
+ * A broker's demand for a destination, as it is announced. The fields of `LocalDemand` describe its consumers. A
+ * general route has no consumers, and uses `filters`, `links` and `founded` to describe the broker itself.
  */
 export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
@@ -131,9 +131,9 @@ export interface DemandRoute {
 const storedChange = 0;
 
 /**
- * Returns a *stored route* (ADR 0045). For example, Lyon has a durable subscription to a topic, and its link is down, so
- * its route is gone. Paris still has that *interest* in its log. It announces the interest as a stored route, so that a
- * new neighbour keeps its messages for Lyon too.
+ * Returns a *stored route* (ADR 0045). For example, Lyon has a durable subscription to a topic, and its link is down,
+ * so its route is gone. Paris still has that *interest* in its log. It announces the interest as a stored route, so
+ * that a new neighbour keeps its messages for Lyon too.
  *
  * The stamp is that of the interest with `storedChange`, so any real route of the same mastership replaces this one.
  */
@@ -203,7 +203,8 @@ function isSameList(left?: readonly string[] | null, right?: readonly string[] |
 export function comparePaths(left: readonly string[], right: readonly string[]): number {
   if (left.length !== right.length) return left.length - right.length;
   for (let i = 0; i < left.length; i++) {
-    const [ours, theirs] = [left[i]!, right[i]!];
+    const ours = left[i]!;
+    const theirs = right[i]!;
     if (ours !== theirs) return ours < theirs ? -1 : 1;
   }
   return 0;

@@ -13,8 +13,14 @@ interface ClaimedDemand {
 }
 
 /**
- * Decides which broker has the exclusive consumer of a queue. A broker with such a consumer adds a claim to its demand,
- * and all brokers order the claims alike (`ExclusiveClaim`).
+ * Decides which broker has the exclusive consumer of a queue. A broker with such a consumer adds a *claim* to the
+ * demand that it announces. The highest priority wins, then the earliest claim, then the lowest broker id.
+ *
+ * For example, Lyon has claimed /queue/jobs at the time 500. A consumer of the same priority subscribes here, where the
+ * clock says 400. Its claim gets the time 501, so all brokers go on sending to Lyon.
+ *
+ * Invariant: brokers that know the same claims choose the same winner, and a claim keeps its time while its priority
+ * stays.
  */
 export class ExclusiveClaims {
   readonly #demand: ClaimedDemand;

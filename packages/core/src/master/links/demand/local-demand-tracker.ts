@@ -15,6 +15,8 @@ const unlimitedCredit = null;
  * Tells the links which destinations this broker's clients want. The links ask `takeChanged` in each turn, and then
  * `demandFor` each of the changed destinations. `LocalCapacityTracker` answers how many messages the clients can take.
  *
+ * A new master knows the clients of a node only when that node has *attached* to it. Until then, the node is *awaited*.
+ *
  * Invariant: the demand for a topic or queue does not end only because the master has changed. For example, a topic's
  * only subscriber is at a node that has yet to attach. The demand stays, as *provisional*, and is looked at again when
  * no node is awaited.

@@ -29,7 +29,7 @@ export interface NetworkDemandOptions {
   readonly mastership: number;
   /** The greatest number of hops between a broker and a consumer that its messages may go to. */
   readonly networkTtl: number;
-  /** See `LocalBroker.foundedAs`. */
+  /** The incarnation with which this broker began on empty data; 0 or absent: it is unknown. */
   readonly founded?: number;
 }
 
@@ -69,20 +69,35 @@ const presence: BrokerDemand = { credit: null, durable: true, selectors: null, f
 
 const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
 
+/** Replies to temporary destinations travel like topic messages, so their demand counts as that of a topic. */
 export const isTopicDemand = (destination: string): boolean =>
   isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
 
 export const isQueueDemand = (destination: string): boolean => !isPresence(destination) && !isTopicDemand(destination);
 
 /**
- * The demand of all brokers in the network, as their neighbours announce it. It is held in the master's memory only.
- * Each broker announces to a neighbour its best route to every broker with demand, except routes that pass through that
- * neighbour. So announcements do not circulate in a ring, and a withdrawal reaches all brokers. The cost of a change
- * does not depend on the amount of demand.
+ * Knows which broker wants which destination, and decides what each neighbour is told. It is in the master's memory
+ * only.
+ *
+ * - A *route* is a broker's demand for a destination, with the path to that broker, and a *stamp* that orders its
+ *   changes.
+ * - A broker's *general route*, or *presence*, says only that it can be reached. It ends the broker's announcement.
+ * - An *interest* is demand for a topic that the log keeps. While its broker is away, it travels as a *stored route*.
+ *
+ * For example, this is Paris, between Lyon and Nice, and Lyon announces /queue/jobs with the path [lyon].
+ * `applyAnnouncement` notes the route in `#announced` and `#best`, and marks it for the neighbours. `takeChanges`
+ * reports it to the dispatcher. `nextAnnouncement` gives it to Nice with the path [paris, lyon], and not to Lyon.
+ *
+ * Invariants:
+ *
+ * - `#best` has the best route in `#announced` for each broker and destination, and each begins with an open link.
+ * - No route is announced to a broker on its path. So none circulates in a ring, and a withdrawal reaches all brokers.
+ * - The cost of a change does not depend on the amount of demand.
  */
 export class NetworkDemand {
   readonly options: NetworkDemandOptions;
   readonly claims: ExclusiveClaims = new ExclusiveClaims(this);
+  /** This broker's own routes, by destination. */
   readonly #localRoutes = new Map<string, DemandRoute>();
   readonly #localPath: readonly string[];
   /** The topics whose local demand has ended, the earliest end first. The value is whether that demand was durable. */
@@ -102,6 +117,7 @@ export class NetworkDemand {
   #receivedStored: FoundRoute[] = [];
   /** The filters on the way of each general route. */
   readonly #filters = new WeakMap<DemandRoute, readonly LinkFilter[]>();
+  /** By link, for the links that are up. */
   readonly #neighbours = new Map<string, Neighbour>();
   /** The neighbours to which this broker passes on the routes of other brokers. The others learn only its own. */
   readonly #relayedTo = new Map<string, Neighbour>();
@@ -110,6 +126,7 @@ export class NetworkDemand {
   readonly #announced = new AnnouncedRoutes();
   readonly #best = new BestRoutes();
   readonly #lost = new LostRoutes();
+  /** What `takeChanges` reports next: the brokers whose routes have changed, by destination. */
   readonly #changes = new Map<string, Set<string>>();
   /** The changes that broken links have caused. There can be too many for one turn, and none of them is urgent. */
   readonly #broken: { readonly broker: string; readonly destinations: string[] }[] = [];
@@ -224,6 +241,7 @@ export class NetworkDemand {
    */
   isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
     if (this.#findAdmitting(broker, destination).some((route) => compareStamps(since, route.since) < 0)) return true;
+    // Only an interest that has come as a stored route has 0 as the last part of its stamp.
     if (since[2] !== 0 || via.length === 0 || this.#announced.findAll(broker, destination).length > 0) return false;
     // A neighbour announces its own routes last, so its general route shows that its announcement is complete.
     return this.#findAdmitting(via[0]!, destination).some(({ path }) => path.length === 1);
@@ -353,17 +371,19 @@ export class NetworkDemand {
     return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
   }
 
-  /** See `AnnouncedRoutes.leadsTo`. The route need not be the best one. */
+  /** Whether that link has announced the broker's route for this destination. It need not be the best one. */
   leadsTo(link: string, broker: string, destination: string): boolean {
     return this.#announced.leadsTo(link, broker, destination);
   }
 
-  /** See `AnnouncedRoutes.linksTo`. */
+  /** The links that have announced any route to that broker. */
   linksTo(broker: string): Iterable<string> {
     return this.#announced.linksTo(broker);
   }
 
-  /** Whether the links of the virtual host lead to that broker. A neighbour counts when its announcement is complete. */
+  /**
+   * Whether the links of the virtual host lead to that broker. A neighbour counts when its announcement is complete.
+   */
   isReached(host: string, broker: string): boolean {
     const route = this.findAnyRoute(host, broker)?.route;
     return route !== undefined && (isPresence(route.destination) || route.path.length > 1);
@@ -530,7 +550,9 @@ export class NetworkDemand {
     return hopsMax > 1 ? route : this.#withoutLinks(route);
   }
 
-  /** Returns the general route for a neighbour that learns no route through this broker, and so needs none of its links. */
+  /**
+   * Returns the general route for a neighbour that learns no route through this broker, and so needs none of its links.
+   */
   #withoutLinks(route: DemandRoute): DemandRoute {
     if (route.want?.links === undefined) return route;
     const known = this.#routesWithoutLinks.get(route) ?? { ...route, want: { ...route.want, links: [] } };

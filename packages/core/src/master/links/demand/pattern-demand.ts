@@ -25,6 +25,9 @@ interface Subscribed {
  * A pattern's demand lists the matching queues that other brokers must not send to (`except`). A new pattern needs a
  * search through all queues for that list, which can take many turns. Invariant: a pattern has no demand before its
  * list is complete.
+ *
+ * For example, a client subscribes to /queue/orders.> while /queue/orders.old is paused. The demand then has the credit
+ * 100, and `except` has that queue. While 30 messages from links wait in matching queues, the free capacity is 70.
  */
 export class PatternDemand {
   readonly #context: MasterContext;

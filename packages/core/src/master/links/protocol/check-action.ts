@@ -7,6 +7,9 @@ import type { LinkAction } from './messages.ts';
 /**
  * For tests: a link tells the remote broker only what this broker has committed, so that every statement still holds
  * after a change of master.
+ *
+ * A link's messages have the consecutive numbers of a *series*. As a sender, it may transfer only a message that the
+ * log has *bound* to its number. As a receiver, it may report only the progress that the log has.
  */
 export function checkAction<M>(action: LinkAction<M>, store: LinkStore<M>): void {
   if (action.type === 'sendBound') {

@@ -2,7 +2,9 @@ import type { LinkedBroker } from '../../../links/series-id.ts';
 import type { LinkFault } from './link-fault.ts';
 import type { LinkAction, LinkMessage } from './messages.ts';
 
-/** Numbers are exact up to 2 ** 53. The limit for a reported incarnation begins at half of that, far above any clock. */
+/**
+ * Numbers are exact up to 2 ** 53. The limit for a reported incarnation begins at half of that, far above any clock.
+ */
 const incarnationMaxAtStart = 2 ** 52;
 /** The limit rises by this much in each millisecond. */
 const risePerMs = 256;

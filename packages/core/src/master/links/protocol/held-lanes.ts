@@ -3,7 +3,10 @@ import { DestinationIndex } from '../../../model/destinations/destination-index.
 import { LanePace } from './lane-pace.ts';
 import type { ReconnectDelay } from './reconnect-timer.ts';
 
-/** The messages of one destination for one broker, on one link (ADR 0061). */
+/**
+ * The messages of one destination for one broker, on one link (ADR 0061). They keep their order, so after a refusal
+ * they wait together. The first one that is sent again is the lane's *retry*.
+ */
 export interface Lane {
   /** For a *shared lane*, the list of the topics and patterns that feed a full queue of the remote broker. */
   readonly destination: string;
@@ -80,7 +83,7 @@ interface Hold extends Lane {
  *   -       0          The lane pauses for a second.
  *   1       1          The retry is stored.
  *   2       2          Both are stored.
- *   3       4          The last one is refused. The lane pauses again (`LanePace`), and continues with rounds of 1, 2, 4.
+ *   3       4          The last one is refused. The lane pauses again (`LanePace`), and goes on with rounds of 1, 2, 4.
  *
  * A topic that feeds several full queues is in several lanes. Its messages wait while any of them is held, and count
  * towards the rounds of all.
@@ -184,7 +187,9 @@ export class HeldLanes {
     return this.#findAll(destination, addressee).some(({ retryMs }) => retryMs > nowMs);
   }
 
-  /** Whether a lane of the destination was refused within the longest pause, even if messages have been stored since. */
+  /**
+   * Whether a lane of the destination was refused within the longest pause, even if messages have been stored since.
+   */
   hasRefusedLately(destination: string, addressee: string): boolean {
     return this.#findAll(destination, addressee).length > 0;
   }

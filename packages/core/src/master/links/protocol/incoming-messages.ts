@@ -13,7 +13,7 @@ export interface ReceivingStore<M> {
   received(key: string): SeriesProgress | undefined;
   /** Why the message is refused; null: it is accepted. */
   refusalFor(message: M): TransferRefusal | null;
-  /** See `TransferAdmission.sharedRefusals`. */
+  /** Tells which of these refusals hold up all topics of a full queue. */
   sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
 }
 
@@ -27,8 +27,18 @@ const stalledMsMax = 30_000;
 type HandOver<M> = Extract<LinkMessage<M>, { type: 'handOver' }>;
 
 /**
- * Receives messages that the remote broker transfers. Replies depend on committed state only, so every request can be
- * repeated.
+ * The receiving half of a link, for one connection. The sender numbers its messages, and these numbers form a *series*.
+ * This class proposes an entry for each request, and replies when `pump` finds that entry committed. For example:
+ *
+ *   from the sender   proposal        reply after the commit
+ *   begin             beginReceived   progress: received up to 6
+ *   handOver 7, 8     takeOver 7, 8   taken: up to 8
+ *   end               endReceived     ended: received up to 8
+ *
+ * It also grants *credit*: the number of queue messages that the sender may transfer.
+ *
+ * Invariant: a reply states only what is committed. It therefore holds after a change of master, and the sender may
+ * repeat any request.
  */
 export class IncomingMessages<M> {
   readonly #store: ReceivingStore<M>;
@@ -38,9 +48,14 @@ export class IncomingMessages<M> {
   #endingSeries: SeriesId | null = null;
   /** The series that is open now. */
   #series: SeriesId | null = null;
+  /** The sender has had replies up to this number of `#series`. */
   #confirmedUpTo = 0;
   #confirmedCount: number;
+  /** The highest number that has arrived. While it exceeds `#confirmedUpTo`, the link waits for its log. */
   #proposedUpTo = 0;
+  /**
+   * When that wait began, or the log last advanced. After `#retryDelayMs`, the sender is asked to repeat its transfers.
+   */
   #lastProgressMs = 0;
   #retryDelayMs = stalledMs;
 
@@ -85,6 +100,7 @@ export class IncomingMessages<M> {
     if (!this.#isWaiting) this.#lastProgressMs = nowMs;
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
+    // A retry is the sender's first message after a refusal. The bridge to another product marks none.
     const isRetry = isBridge === true ? undefined : isMarked;
     out.push({
       type: 'propose',

@@ -13,8 +13,9 @@ const restCyclesMax = 32;
 const recoveryGain = 1.5;
 
 /**
- * Chooses the pauses of a lane. The link does not learn when a full queue gets room, so it tries out how short a pause
- * may be. A *cycle* is a pause and the rounds up to the next refusal.
+ * Chooses the pauses of a *lane*: the messages of one destination on a link. When the receiver refuses one for lack of
+ * room, the lane pauses. It then sends one message as a *retry*, and after that ever more, up to the next refusal. That
+ * is a *cycle*. The link does not learn when a full queue gets room, so it tries out how short a pause may be.
  *
  * For example, a queue holds 100 messages, and its consumer takes 400 a second:
  *
@@ -28,8 +29,13 @@ const recoveryGain = 1.5;
  * A lane whose retries are all refused never has a short pause.
  */
 export class LanePace {
+  /**
+   * The first pause, and the limit up to which it doubles while retries are refused. A *short* pause is below the
+   * first.
+   */
   readonly #usual: ReconnectDelay;
   #cycleStartMs = 0;
+  /** The messages of this cycle that were sent and not refused. */
   #stored = 0;
   /** The rate of the last cycle, in messages per millisecond, if it has shortened the pause; otherwise 0. */
   #rateToBeat = 0;
@@ -59,11 +65,14 @@ export class LanePace {
     this.#cycleStartMs = refusedMs;
     this.#stored = 0;
     this.#rateToBeat = 0;
+    // These three cases have the usual pauses: the first refusal, a queue that stays full, and its first room.
     if (lastMs === 0) return ms;
     if (lastMs >= ms && wasRetryRefused) return Math.max(ms, Math.min(2 * lastMs, msMax));
     if (lastMs > ms) return ms;
+    // The last pause was too short, or its shortening has gained nothing.
     if (wasRetryRefused) return this.#lengthen(shortBackoff * lastMs, rateToBeat);
     if (rate < gainMin * rateToBeat) return this.#lengthen(lengthening * lastMs, rateToBeat);
+    // The lane tries half the pause, unless it rests from a failed attempt.
     if (rateToBeat > 0) this.#rest.cycles = 1;
     if (this.#rest.left-- > 0 && rate < recoveryGain * this.#rest.rate) return ms;
     this.#rest.left = 0;
@@ -71,6 +80,7 @@ export class LanePace {
     return Math.max(lastMs / 2, Math.min(shortPauseMsMin, ms));
   }
 
+  /** Returns the longer pause. If that reaches the usual one, the lane rests before it tries a short one again. */
   #lengthen(pauseMs: number, rate: number): number {
     if (pauseMs < this.#usual.ms) return pauseMs;
     const cycles = Math.min(4 * this.#rest.cycles, restCyclesMax);

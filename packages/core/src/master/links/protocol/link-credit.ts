@@ -106,7 +106,13 @@ interface KeyCredit {
   sample: { readonly from: number; readonly to: number; readonly settled: number; isShort: boolean };
 }
 
-/** Credit that this side has granted to the remote broker. */
+/**
+ * The receiver's side of the credit: what it has granted to the remote broker. For example, a worker has a prefetch of
+ * 10, so the first limit is 10. When 6 messages have arrived and are acknowledged, the sender has 4 left and the worker
+ * could take 10, so the limit rises to 16.
+ *
+ * Invariant: a limit never falls, and no grant exceeds the room in the queue.
+ */
 export class GrantedCredit {
   readonly #byKey = new Map<string, KeyCredit>();
 

@@ -4,8 +4,8 @@
  *
  * Several faults concern a broker's *incarnation*: a number that rises whenever the broker loses data, so that others
  * do not mistake its new messages for old ones. For example, Lyon has confirmed the messages up to number 9 to Paris.
- * An operator then starts Lyon from yesterday's disk without `lockstep restore`, so its incarnation stays the same. Lyon
- * now reports number 5. Paris has deleted 6 to 9, and closes the link with `peer-went-back`.
+ * An operator then starts Lyon from yesterday's disk without `lockstep restore`, so its incarnation stays the same.
+ * Lyon now reports number 5. Paris has deleted 6 to 9, and closes the link with `peer-went-back`.
  */
 export type LinkFault =
   /** The remote broker has this broker's id. */

@@ -1,3 +1,10 @@
+/*
+ * What a `Link` is given: its options, the state that it reads, and its inputs.
+ *
+ * The receiving broker *announces* its *demand*, the destinations that it wants. The sender *binds* a message to the
+ * link: it logs it with the next number of the link's *series*, and keeps it until the receiver confirms that number. A
+ * *lane* is the messages of one destination, which wait together after a refusal.
+ */
 import type { LinkFilter } from '../../../links/link-filter.ts';
 import type { LinkedBroker } from '../../../links/series-id.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
@@ -13,7 +20,9 @@ export interface LinkOptions {
   readonly name: string;
   /** This side connects. The other side has a `Link` for each connection that has sent a hello. */
   readonly connects: boolean;
+  /** This side transfers messages to the other one. */
   readonly sends: boolean;
+  /** This side accepts messages, and announces its demand. */
   readonly takes: boolean;
   readonly filter: LinkFilter;
   /** The link's window in messages: how many may be bound to it before the remote broker confirms them. */
@@ -65,6 +74,7 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
   isTwin(peer: LinkedBroker): boolean;
 }
 
+/** `waiting`: for the next connection. `greeting`: for the other side's hello. `paused`: for an operator. */
 export type LinkPhase = 'paused' | 'waiting' | 'connecting' | 'greeting' | 'open';
 
 /** State of a link, for operators. Counts start with the mastership. */

@@ -24,9 +24,21 @@ import { RateLimit } from './send-window.ts';
 import type { SendWindow } from './send-window.ts';
 
 /**
- * One end of a link between two logical brokers, on the master. It takes events and returns actions; its caller has the
- * connections, the log and the clock. After any failure on either side, the next connection continues from what both
- * sides have committed.
+ * One end of a link between two logical brokers, on the master. `step` takes events and returns actions; its caller has
+ * the connections, the log and the clock. This class handles the connection and the demand. `OutgoingMessages` and
+ * `IncomingMessages` transfer the messages.
+ *
+ *   waiting  ->  connecting  ->  greeting  ->  open      Each failure leads back to `waiting`, and `pause` to `paused`.
+ *
+ * For example, Paris connects to Lyon, and both send `hello`. Lyon announces its *demand* for /queue/jobs, and grants
+ * *credit* for 10 messages. Paris begins its *series* of numbers, and may then *bind* 10 messages to the link, as far
+ * as its *window*, its own limit on unconfirmed messages, is free. If Lyon refuses one, the *lane* of that destination
+ * pauses, and the others go on.
+ *
+ * Invariants:
+ *
+ * - The link is `open` exactly while `#peer` is set, and only then are routes over it known.
+ * - Credit and demand end with the connection. The next one continues from what both sides have committed.
  */
 export class Link<M> implements LinkCapacity {
   readonly lanes: HeldLanes;
@@ -36,15 +48,20 @@ export class Link<M> implements LinkCapacity {
   readonly #outgoing: OutgoingMessages<M>;
   #incoming: IncomingMessages<M>;
   readonly #reconnect: ReconnectTimer;
+  /** The queues that take this link without demand; null: there are none. */
   readonly #statics: LinkFilter | null;
   readonly #rateLimit: RateLimit;
   /** When the rate limit allows the next message. */
   #rateLimitedUntilMs = 0;
+  /** The time of the last `step`. */
   #nowMs: number;
   #state: LinkPhase = 'waiting';
   #peer: LinkHello | null = null;
+  /** The broker that has last sent a hello, for operators. */
   #lastPeer: string | null = null;
+  /** The remote broker's exclusive consumers when the link last broke. The next hello reminds it of them. */
   #formerClaims: FormerClaims | null = null;
+  /** When a waiting link connects again. */
   #retryMs = 0;
   #nextAnnouncementMs = 0;
   /** When the connection was lost, or this mastership began; null: the link is up. */
@@ -56,7 +73,9 @@ export class Link<M> implements LinkCapacity {
   #hasRemoteDemand = false;
   /** The remote broker has completed its first announcement on this connection. */
   #hasAllRemoteDemand = false;
+  /** `#reroute` has acted in this outage. */
   #isRerouting = false;
+  /** What `takeResumed` and `takeReleased` return next. */
   #resumed: string[] = [];
   #released: Lane[] = [];
   #lastError: LinkDetails['lastError'] = null;
@@ -158,15 +177,21 @@ export class Link<M> implements LinkCapacity {
     return this.#released.length === 0 ? this.#released : this.#released.splice(0);
   }
 
+  /** Whether the link's filter and limits admit such a message, and its queue's lane is not held. */
   passes(destination: string, bytes: number): boolean {
     if (bytes > this.#options.messageBytesMax || this.lanes.isHeld(destination, unaddressed)) return false;
     return this.#options.filter.passes(destination) && this.#options.admits?.(destination, bytes) !== false;
   }
 
+  /** The messages of that queue or pattern that may be bound now: the smaller of credit and free window. */
   capacityFor(creditKey: string, nowMs: number): number {
     return Math.min(this.#outgoing.credit.availableFor(creditKey), this.freeWindow(nowMs));
   }
 
+  /**
+   * The messages of that queue or pattern that this broker may accept from others, to pass them on over this link.
+   * `backlog`: those that wait here because the line is busy; null: none do.
+   */
   forwardableFor(creditKey: string, backlog: number | null): number {
     const { credit } = this.#outgoing;
     const available = Math.min(credit.availableFor(creditKey), this.#options.inFlightMax);
@@ -201,8 +226,8 @@ export class Link<M> implements LinkCapacity {
   }
 
   /**
-   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `creditKey`: the one that
-   * `MessageRouter` chose; null: the message is of a topic.
+   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `creditKey`: the one
+   * that `MessageRouter` chose; null: the message is of a topic.
    */
   reserve(creditKey: string | null, bytes: number, nowMs: number): void {
     if (this.#options.checksInvariants === true) {
@@ -284,6 +309,7 @@ export class Link<M> implements LinkCapacity {
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
 
+  /** `refused`: see `LinkInput`. `rarely`: the cause will last, so the next attempt waits as long as possible. */
   #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
@@ -324,6 +350,7 @@ export class Link<M> implements LinkCapacity {
     if (this.isSending && !this.lanes.isEmpty) this.#advanceLanes(nowMs);
   }
 
+  /** Lets the refused lanes go on whose pause is over, or whose messages have their answers. */
   #advanceLanes(nowMs: number): void {
     const series = this.#store.bound();
     if (series === null) return;
@@ -408,6 +435,7 @@ export class Link<M> implements LinkCapacity {
     this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
 
+  /** Holds the lanes of the messages for which the receiver had no room. `shared`: lanes of several topics. */
   #noteRefusals(refused: readonly RefusedNumber[], shared: readonly SharedRefusal[], nowMs: number): void {
     const sharedByNumber = new Map<number, Lane[]>();
     for (const { topics, numbers } of shared) {

@@ -1,3 +1,18 @@
+/*
+ * The protocol between two linked brokers. The sender gives its messages the consecutive numbers of a *series*, and
+ * keeps each until the receiver has stored it. For example, Paris sends a job to a worker at Lyon:
+ *
+ *   both    hello
+ *   Lyon    demand     It wants /queue/jobs.
+ *   Lyon    grant      Paris has *credit* for 10 messages.
+ *   Paris   begin      It names its series.
+ *   Lyon    progress   It has the numbers up to 6.
+ *   Paris   handOver   Number 7, with the job.
+ *   Lyon    taken      Up to 7.
+ *
+ * A broker's *incarnation* is a number that rises when it loses data. A *lane* is the messages of one destination,
+ * which wait together after a refusal.
+ */
 import type { LinkCommand } from '../../../links/link-command.ts';
 import type { LinkFilterOptions } from '../../../links/link-filter.ts';
 import type { RefusedNumber, SeriesProgress, SharedRefusal } from '../../../links/received-series.ts';

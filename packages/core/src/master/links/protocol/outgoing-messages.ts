@@ -46,20 +46,40 @@ export interface SendingStore {
 /** A message that ends the connection this many times counts as refused by the remote broker. */
 const failuresMax = 3;
 
+/**
+ * - `closed`: there is no connection, or the series is being ended in the log.
+ * - `starting`: the receiver is known, and `pump` decides what comes next.
+ * - `opening`: the link has no series, and has proposed one.
+ * - `asking`: it has sent `begin`, and waits for the receiver's progress.
+ * - `ending`: it has sent `end`, to take its messages back, and waits for the reply.
+ * - `open`: it sends.
+ */
 type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
 
 /**
- * Sends the messages that are bound to a link. It reads the committed series each time, so it needs no notice of
- * changes: `pump` sends whatever is due. After a reconnect and on a new master, it asks for the receiver's progress and
- * continues there.
+ * The sending half of a link. The log *binds* each message to the link: it gives it the next number of the link's
+ * *series*. This class sends the bound messages, and proposes to *settle* them when the receiver has answered. It reads
+ * the committed series each time, so it needs no notice of changes: `pump` sends whatever is due.
+ *
+ * For example, 5 to 9 are bound when a connection begins. The link sends `begin`, and the receiver reports that it has
+ * received up to 7. The link proposes to settle 5 to 7, and sends 8 and 9.
+ *
+ * Invariants:
+ *
+ * - Only committed numbers are sent, in order, and only after the receiver has reported its progress.
+ * - A bound message returns to its queue only after the receiver has refused it, or has ended the series.
+ * - A series continues only between the same two *incarnations*. A broker's incarnation rises when it loses data.
  */
 export class OutgoingMessages<M> {
   readonly #self: LinkedBroker;
   readonly #link: string;
   readonly #store: SendingStore;
+  /** The destinations that the receiver has refused lately. Their first message after a pause is marked as a retry. */
   readonly #lanes: HeldLanes;
+  /** The receiver; null: there is no connection, or its demand is not known yet. */
   #peer: LinkedBroker | null = null;
   #phase: Phase = 'closed';
+  /** The last number that was sent on this connection, or that the receiver had before it. */
   #sentUpTo = 0;
   /** The log has a proposal to settle the series up to this number. */
   #settlingUpTo = 0;

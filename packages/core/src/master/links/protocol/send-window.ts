@@ -22,8 +22,8 @@ function spanOf(roundTripMs: number): number {
  * the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It therefore doubles with each
  * round trip, until the line is the bottleneck.
  *
- * Once the connection has carried `bytesMin` in such a time, the limit stays at least that high, unless the line becomes
- * too slow. For example, a line of 6 kB/s needs 11 s for these bytes, and every request would wait that long:
+ * Once the connection has carried `bytesMin` in such a time, the limit stays at least that high, unless the line
+ * becomes too slow. For example, a line of 6 kB/s needs 11 s for these bytes, and every request would wait that long:
  *
  * 1. Confirmations arrive, but messages are still in flight after twice the time that is meant for them.
  * 2. The window drains, so that the next message measures the round trip.
@@ -31,14 +31,17 @@ function spanOf(roundTripMs: number): number {
  *    the other direction, and the limit stays.
  */
 export class SendWindow {
+  /** The floor of `#limit`. With `#adaptsMin`, it gives way on a line that is too slow for it. */
   readonly #limitMin: number;
   readonly #adaptsMin: boolean;
+  /** The bytes that may be in flight. Invariant: an empty window is open, so one message of any size can always go. */
   #limit: number;
   /** Sizes of the messages that were chosen for this link, and have not been sent yet. */
   #reserved: number[] = [];
   #sent = new Fifo<{ readonly number: number; readonly bytes: number }>();
   /** The bytes of `#reserved` and `#sent` together. */
   #inFlight = 0;
+  /** The confirmations within the last `spanOf` the round trip, and the sum of their bytes. */
   readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
   #confirmedBytes = 0;
   #roundTripMs = 0;
@@ -51,6 +54,7 @@ export class SendWindow {
   #lastProbeMs = 0;
   /** The last message that was in flight at an earlier confirmation; null: none was. */
   #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
+  /** Nothing more is sent until all that is in flight is confirmed. */
   #isDraining = false;
   /** The highest rate of confirmations since the connection began, or its line has last proved too slow. */
   #bytesPerMs = Infinity;
@@ -67,6 +71,9 @@ export class SendWindow {
     return this.#inFlight < this.#limit && !this.#isDraining;
   }
 
+  /**
+   * A message was chosen for the link. It counts from now on, although it is sent only when the log has numbered it.
+   */
   reserve(bytes: number, nowMs: number): void {
     if (this.#inFlight === 0) this.#probeMs = nowMs;
     this.#reserved.push(bytes);

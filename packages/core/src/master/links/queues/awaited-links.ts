@@ -11,6 +11,9 @@ export const linkPatienceMs = 10_000;
  * The queues from which a new master delivers nothing until their links are up again. Under the previous master, a
  * message group of such a queue, or its exclusive consumer, was behind a link. A consumer there may still hold
  * messages, which later ones must not overtake.
+ *
+ * For example, a worker at Lyon had the group `a` of /queue/jobs. The new master delivers nothing from that queue until
+ * the link to Lyon is up and has its group back, or until `linkPatienceMs` has passed.
  */
 export class AwaitedLinks {
   /** Group keys by queue, then link. */

@@ -90,6 +90,10 @@ interface LinkConsumer {
  * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen.
  * `QueueBinder` then collects the messages (`takeForwarded`), and proposes to bind them.
  *
+ * For example, /queue/jobs has a worker here and one at Lyon. The local worker ranks first. While its prefetch window
+ * is full, the link's consumer gets the messages, as far as Lyon has granted *credit*: a number of messages that it
+ * accepts.
+ *
  * The dispatcher takes a selector's no as final, and does not offer that message again. A link's no can be temporary.
  * Invariant: each temporary no sets a timer that has the message offered again (`#retryLater`, `examineAt`), and each
  * change of the demand does the same at once (`#update`).

@@ -30,6 +30,12 @@ type BindType = 'bind' | 'bindExclusive';
  * 1. `applyChanges` adds and removes such consumers.
  * 2. The dispatcher gives them messages, each of which uses credit of the link.
  * 3. `bindDispatched` proposes to bind these messages to their links. They leave their queues when that is committed.
+ *
+ * *Credit* is the number of messages that the remote broker accepts. A *bound* message has a number on the link, and is
+ * kept until that broker answers. For example, Lyon has granted credit for 2, and 3 messages wait. The dispatcher gives
+ * 2 to the link's consumer, and one entry binds both.
+ *
+ * Invariant: a message that has used credit is either bound, or gives that credit back.
  */
 export class QueueBinder {
   readonly #context: MasterContext;

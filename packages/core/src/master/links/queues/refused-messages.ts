@@ -20,8 +20,9 @@ function keyOf(queue: string, position: number, broker: string): string {
 }
 
 /**
- * Messages that stay in their queues because a neighbour keeps refusing them for their size. Each message pauses before
- * its next transfer.
+ * Messages that stay in their queues because a neighbour keeps refusing them for their size, and that can't become dead
+ * letters. Without a pause, such a message would cross the link again and again. It is tried once a minute instead, in
+ * case the neighbour's limit was raised. A message is known by its queue and its log position.
  */
 export class RefusedMessages {
   readonly #now: () => number;

@@ -145,7 +145,8 @@ export class RemoteDemand {
   /** True if the link can take a message of the queue. After false, `takeResumed` names the queue once the link can. */
   hasCapacity(queue: string, name: string): boolean {
     const { router, links, now } = this.#parts;
-    const [link, nowMs] = [links.get(name), now()];
+    const link = links.get(name);
+    const nowMs = now();
     if (link === undefined) return false;
     if (!canTake(link, wholeLink, nowMs)) {
       this.#block(name, wholeLink, queue);
@@ -193,7 +194,8 @@ export class RemoteDemand {
    * use if so, and null if not. A number means "not yet": it is the time at which to ask again.
    */
   choose(message: OfferedMessage, name: string): ChosenLinkCredit | number | null {
-    const [link, nowMs] = [this.#parts.links.get(name), this.#parts.now()];
+    const link = this.#parts.links.get(name);
+    const nowMs = this.#parts.now();
     if (link?.window.isOpen !== true) return null;
     // An arrival time far in the future means that the broker's clock has been set back since. Such a message counts as
     // old.
@@ -213,7 +215,8 @@ export class RemoteDemand {
 
   /** Uses the credit that `choose` has returned, once the message is assigned to the link. */
   reserve({ link: name, creditKey }: ChosenLinkCredit, destination: string, bytes: number): void {
-    const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
+    const link = this.#parts.links.get(name)!;
+    const nowMs = this.#parts.now();
     // A message counts against the credit, the window, and the round of its lane if that is recovering from a refusal.
     link.reserve(creditKey, bytes, nowMs);
     link.window.reserve(bytes, nowMs);

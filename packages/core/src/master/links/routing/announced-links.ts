@@ -1,3 +1,11 @@
+/*
+ * Learns the network's links and their filters (`NetworkLinks`) from what neighbours announce. Each broker announces a
+ * *general route*, or *presence*: it says that the broker can be reached, has the path to it, and lists its links.
+ *
+ * For example, the link `hub` brings Lyon's general route with the path [paris, lyon]. This broker notes that `hub`
+ * leads to Paris, and the links that Lyon lists. If Paris has listed none, a link from Paris to Lyon is *inferred* from
+ * the path, without a filter.
+ */
 import { hostOf } from '@lockstep/kernel';
 
 import { passAll } from '../../../links/link-filter.ts';
@@ -22,11 +30,16 @@ export function noteAnnouncedLinks(
   const { host } = filter;
   const { broker: self, networkTtl: ttl } = demand.options;
   const presence = presenceIn(host);
+  // Notes that the broker `name` has links to `more`, besides those that are known.
   const infer = (name: string, ...more: readonly string[]): void => {
-    const peers = new Set([...(forwards.routes.ofBroker(name, host)?.exits.map((one) => one.peer) ?? []), ...more]);
+    const peers = new Set([
+      ...(forwards.networkLinks.ofBroker(name, host)?.exits.map((one) => one.peer) ?? []),
+      ...more,
+    ]);
     const exits = [...peers].map((one) => ({ peer: one, filter: passAll.options, ttl }));
     forwards.noteLinkList({ kind: 'inferred', name, host, exits });
   };
+  // The path of each general route that this broker has accepted from the announcement.
   const paths = brokers.flatMap(({ broker, set }) => {
     const general = set.find(({ destination }) => destination === presence);
     return general && demand.leadsTo(link, broker, presence) ? [[...general.path.slice(0, -1), broker]] : [];
@@ -40,13 +53,16 @@ export function noteAnnouncedLinks(
   }
   for (const path of paths)
     for (const [i, name] of path.slice(0, -1).entries())
-      if (forwards.routes.ofBroker(name, host)?.kind !== 'announced') infer(name, path[i + 1]!);
+      if (forwards.networkLinks.ofBroker(name, host)?.kind !== 'announced') infer(name, path[i + 1]!);
   if (paths.length > 0)
     forwards.noteLinkList({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
   return paths.length > 0;
 }
 
-/** Whether the interest's broker is reached, but no way to it admits the interest, not even one that is down. */
+/**
+ * Whether filters keep a broker from a topic that the log says it wants (its *interest*): the broker is reached, but no
+ * chain of links to it admits the topic, not even one that is down.
+ */
 export function isCutOff(forwards: MasterForwards, demand: NetworkDemand, interest: RemoteInterest): boolean {
   const { destination, broker, via = [] } = interest;
   const host = hostOf(destination);
@@ -54,6 +70,8 @@ export function isCutOff(forwards: MasterForwards, demand: NetworkDemand, intere
   // Suppose that Nice has passed Lyon's interest on to this broker, and has gone away before announcing its link to
   // Lyon. That way to Lyon exists, but is unknown here. So an absent broker on the interest's path may lead anywhere.
   return (
-    !isAway(broker) && forwards.routes.stops(destination, broker, via.filter(isAway)) && forwards.exitsIn(host) !== null
+    !isAway(broker) &&
+    forwards.networkLinks.stops(destination, broker, via.filter(isAway)) &&
+    forwards.exitsIn(host) !== null
   );
 }

@@ -1,7 +1,13 @@
 import type { RemoteInterest } from '../../../links/remote-interests.ts';
 import { interestBytesOf } from '../demand/demand-memory.ts';
 
-/** The interests of one broker in one virtual host, as they will be once the log has all changes of this master. */
+/**
+ * The *interests* of one broker in one virtual host: the topics whose messages this broker keeps for it. The log has
+ * them too, and this copy includes the changes that this master has only proposed. `InterestSynchronizer` maintains it.
+ *
+ * An interest has a *route* while a link that is up announces the demand. Invariant: `bytes` and `hasIndirect` describe
+ * exactly the present interests.
+ */
 export class BrokerInterests {
   readonly broker: string;
   readonly host: string;

@@ -32,13 +32,26 @@ export interface InterestRules {
 }
 
 /**
- * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
- * disappears when its link goes down, but an interest stays until its broker withdraws it, so a subscriber behind a
- * broken link misses nothing. While it has no route, a durable interest is passed on to neighbours, and any other
- * interest ends after `holdMs`. If its broker is announcing at that moment, the route may still come, so that time
- * begins anew. A withdrawal cannot pass a filter, so an interest also ends when filters have cut it off.
+ * Turns the other brokers' demand for topics into entries of the log. Announced demand is a *route*, and disappears
+ * when its link goes down. Logged demand is an *interest*, and stays, so a subscriber behind a broken link misses
+ * nothing.
  *
- * The work for one broker does not depend on the interests of the others (ADR 0063).
+ * For example, Lyon has a plain subscriber of /topic/a, and a durable one of /topic/b:
+ *
+ *   event                                          result
+ *   Lyon announces both.                           Two interests begin.
+ *   The link breaks.                               Both stay. That in b is passed on to the other neighbours.
+ *   `holdMs` passes.                               The interest in a ends.
+ *   Lyon returns, and announces nothing about b.   Its *general route*, the last part of its announcement, ends b.
+ *
+ * If a broker is still announcing when `holdMs` has passed, the route may yet come, so that time begins anew. A
+ * withdrawal cannot pass a filter, so an interest also ends when filters have *cut it off* from its broker.
+ *
+ * Invariants:
+ *
+ * - `#brokers` and `#uncopied` together are the log's interests, with all changes that this class has returned.
+ * - An interest without a route is in `unreachableSince`. Unless it is durable, its broker is due when it expires.
+ * - The work for one broker does not depend on the interests of the others (ADR 0063).
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -125,8 +138,8 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Like `NetworkDemand.measure`, for the interests. The interests of the brokers that the announcement names count as
-   * `own`. `host`: the link's virtual host.
+   * Returns the memory that the interests use, and what the announcement would add. Those of the brokers that it names
+   * count as `own`. `host`: the link's virtual host.
    */
   measure(link: string, host: string, { brokers }: DemandAnnouncement): DemandUsage {
     let own = 0;

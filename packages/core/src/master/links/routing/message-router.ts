@@ -51,7 +51,9 @@ export interface LinkCapacity {
   isStatic(queue: string): boolean;
   /** Whether the remote broker has refused a message of that queue within the last minute. */
   hasRefusedLately(queue: string): boolean;
-  /** Whether a message may use the link at all, even for a pattern. A queue's message may not while its lane is held. */
+  /**
+   * Whether a message may use the link at all, even for a pattern. A queue's message may not while its lane is held.
+   */
   passes(destination: string, bytes: number): boolean;
 }
 
@@ -66,23 +68,31 @@ export interface ReplayDelay {
 }
 
 /**
- * Chooses the link for a message. Local consumers are the dispatcher's concern: it asks here only when the message may
- * leave this broker.
+ * Chooses the link for a message. It keeps no state, and reads the *routes* that neighbours have announced: which
+ * broker wants which destination, and over which path. A broker's *general route* only says how it can be reached.
+ *
+ * - A queue's message goes to any one consumer. The dispatcher picks a link, and `routeQueueMessage` says whether that
+ *   link has *credit*, the receiver's permission to send. A *static* link takes a queue without demand or credit.
+ * - A topic's message names its brokers, and `linkTo` finds the next link towards each.
+ *
+ * For example, a message has come from Lyon, and its consumer here leaves. If Lyon has a consumer again, the message
+ * may go back after `ReplayDelay.ms`, and after twice that time on its next visit. Invariant: no message circles
+ * without a pause, and none is barred for good from a broker with demand.
  */
 export class MessageRouter {
   readonly #demand: NetworkDemand;
   readonly #links: ReadonlyMap<string, LinkCapacity>;
   readonly #replayDelay: ReplayDelay;
-  readonly #routes: NetworkLinks;
+  readonly #networkLinks: NetworkLinks;
 
   /** `links`: the links that can take messages; the map may change at any time. */
   constructor(
     demand: NetworkDemand,
     links: ReadonlyMap<string, LinkCapacity>,
     replayDelay: ReplayDelay,
-    routes: NetworkLinks,
+    networkLinks: NetworkLinks,
   ) {
-    this.#routes = routes;
+    this.#networkLinks = networkLinks;
     this.#demand = demand;
     this.#links = links;
     this.#replayDelay = replayDelay;
@@ -101,7 +111,8 @@ export class MessageRouter {
     let best: { readonly creditKey: string; readonly hops: number; readonly capacity: number } | null = null;
     for (const { link: name, route } of this.#demand.routesFor(destination)) {
       if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
-      const [hops, capacity] = [route.path.length, link.capacityFor(route.destination, nowMs)];
+      const hops = route.path.length;
+      const capacity = link.capacityFor(route.destination, nowMs);
       if (capacity > 0 && (best === null || hops < best.hops || (hops === best.hops && capacity > best.capacity)))
         best = { creditKey: route.destination, hops, capacity };
     }
@@ -180,8 +191,8 @@ export class MessageRouter {
   }
 
   /**
-   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the route
-   * of the topic's demand over the general route to the broker.
+   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the
+   * route of the topic's demand over the general route to the broker.
    */
   linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
@@ -190,6 +201,7 @@ export class MessageRouter {
     // because the topics of those routes would otherwise overtake the other topics.
     if (general === undefined) return undefined;
     const routes = this.#demand.routesFor(destination);
+    // The demand for temporary destinations is the first route that a broker announces.
     const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
     const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
     if (direct !== undefined) {
@@ -206,11 +218,13 @@ export class MessageRouter {
     if (link === undefined) return undefined;
     const takes = (other?: LinkCapacity): boolean => other?.isSending === true && other.passes(destination, bytes);
     // General routes and those of patterns can pass a filter that stops this topic.
-    if (!link.filter.passes(destination) || !this.#routes.admits(destination, route.path)) {
-      const detours = this.#routes.linksTo(destination, broker, path);
+    if (!link.filter.passes(destination) || !this.#networkLinks.admits(destination, route.path)) {
+      const detours = this.#networkLinks.linksTo(destination, broker, path);
       return detours.map((one) => this.#links.get(one)).find(takes);
     }
     if (link.passes(destination, bytes)) return link;
+    // The link does not take the message, for example for its size. Without a route of the topic itself, a parallel
+    // link to the same neighbour may.
     return wanted ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
   }
 }

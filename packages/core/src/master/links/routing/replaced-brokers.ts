@@ -40,7 +40,10 @@ export interface EndedSubscriptions {
 }
 
 /**
- * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). For example:
+ * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). The backlog is its
+ * *forward queue*, which collects the topics for which the log has an *interest* of that broker. A broker's
+ * *incarnation* is a number that rises when it loses data, and it announces the first one of its present data. For
+ * example:
  *
  * 1. Lyon has subscribed durably as incarnation 100, and goes down. 200 messages wait for it.
  * 2. Lyon starts without its volume, and announces that it was founded as incarnation 150. The new cluster cannot know
@@ -50,6 +53,8 @@ export interface EndedSubscriptions {
  *    all others that still wait.
  *
  * If the volume is lost for good, an operator replaces step 3 by `handOver` or `discard`.
+ *
+ * Invariant: a message that has waited for the former cluster reaches the new one only by an operator's command.
  */
 export class ReplacedBrokers {
   readonly #forwards: MasterForwards;
@@ -100,9 +105,9 @@ export class ReplacedBrokers {
   }
 
   /**
-   * Lets the new cluster have the kept messages that it durably wants now. Returns the number of its topics and patterns.
-   * Only this master remembers the hand-over: after a fail-over, the messages that have not left yet are kept back
-   * again.
+   * Lets the new cluster have the kept messages that it durably wants now. Returns the number of its topics and
+   * patterns. Only this master remembers the hand-over: after a fail-over, the messages that have not left yet are kept
+   * back again.
    */
   handOver(queue: string): number {
     const kept = this.#forwards.kept.get(queue);

@@ -2,8 +2,8 @@ import type { WaitingForward } from './master-forwards.ts';
 import type { OriginTurns } from './origin-turns.ts';
 
 /**
- * A message as the cursor records it. If a shared lane holds the message, `destination` names that lane, which the
- * cursor treats as one topic. A round of the lane then costs the same however many topics it has.
+ * A message as the cursor records it. The topics that feed one full queue of the receiver are held together, as a
+ * *shared lane*. `destination` then names that lane, which the cursor treats as one topic, however many it has.
  */
 export interface SkippedForward extends WaitingForward {
   readonly isOfSharedLane?: true;
@@ -19,11 +19,16 @@ interface Skipped {
 const prunedFrom = 64;
 
 /**
- * A link's place in a forward queue, and the messages that it has passed over. The cursor returns to these messages
- * only when `noteChange` reports that their topic may be able to go, so skipped topics cost a turn nothing.
+ * A link's place in a *forward queue*, where the messages of all topics wait for one other broker. The link skips a
+ * topic whose messages take another link, or are *held* because the receiver has refused one. The cursor returns to
+ * them only when `noteChange` reports that the topic may be able to go, so skipped topics cost a turn nothing.
  *
  * For example, a queue has the messages 1 to 9, of which 2, 3 and 7 are of a held topic. The cursor is at 10. When the
- * topic may send its retry, the cursor moves back to 2. The topic is held again at 3, so the cursor jumps to 10.
+ * topic may send one message again, the cursor moves back to 2. The topic is held again at 3, so the cursor jumps to
+ * 10.
+ *
+ * Invariant: each message before `from` that still waits for this link belongs to an entry of `#skipped`, unless it is
+ * too large. So no message overtakes an earlier one of its topic and path.
  */
 export class ForwardCursor {
   /** The first position that the link has not examined. */
@@ -32,7 +37,10 @@ export class ForwardCursor {
   readonly keptThrough: number;
   /** Since when messages have waited at the cursor without a break; null: none do. */
   behindSinceMs: number | null = null;
-  /** Null: the link keeps up with the queue, so no message overtakes the one at the cursor. */
+  /**
+   * Lets the brokers that have published a backlog take turns. Null: the link keeps up with the queue, so no message
+   * overtakes the one at the cursor.
+   */
   origins: OriginTurns | null = null;
   /** By topic, then `#groupOf`. No inner map is empty. */
   readonly #skipped = new Map<string, Map<string, Skipped>>();
@@ -58,8 +66,8 @@ export class ForwardCursor {
   }
 
   /**
-   * Moves back to the first message that the link no longer has to pass over. `firstPosition`: that of the queue's first
-   * message.
+   * Moves back to the first message that the link no longer has to pass over. `firstPosition`: that of the queue's
+   * first message.
    */
   review(firstPosition: number, isSkipped: (message: SkippedForward) => boolean): void {
     if (this.#skipped.size >= this.#pruneAt) this.#prune(firstPosition);
@@ -105,7 +113,9 @@ export class ForwardCursor {
     if (wasReopened && this.#reopened.size === 0) this.from = Math.max(this.from, this.#frontier);
   }
 
-  /** For tests: the first message of each topic and path that the link passes over, and that `review` will not ask for. */
+  /**
+   * For tests: the first message of each topic and path that the link passes over, and that `review` will not ask for.
+   */
   *unchanged(firstPosition: number): Iterable<SkippedForward> {
     for (const [topic, groups] of this.#skipped)
       for (const { first, lastPosition } of groups.values())

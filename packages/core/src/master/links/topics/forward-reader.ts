@@ -35,6 +35,7 @@ type AnyLink = Link<ForwardedMessage>;
 interface Turns {
   /** The link has come this far in the log. A queue whose next message is older has a backlog. */
   frontier: number;
+  /** The positions that the link has examined, for `stepsPerCurrent`. */
   steps: number;
   /** The link's window has last gone to forward queues, so the ordinary queues come next. */
   hasServedTopics: boolean;
@@ -45,6 +46,7 @@ interface Source {
   readonly queue: ForwardQueue;
   readonly cursor: ForwardCursor;
   message: WaitingForward | null;
+  /** The positions of the messages that filters stop on every way. They are dropped at the end of `read`. */
   readonly excluded: number[];
 }
 
@@ -66,7 +68,27 @@ interface Copy {
  */
 type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
 
-/** Lets each link read the forward queues of the brokers behind it, as far as its window is free. */
+/**
+ * Chooses the stored topic messages that each link sends. They wait in *forward queues*, one for each broker that wants
+ * them. A link reads the queues of the brokers behind it, each with its own `ForwardCursor`, and *binds* messages: it
+ * logs that they leave the queue for the link. It stops when its *window*, the limit on unconfirmed messages, is full.
+ *
+ * In each turn, the caller calls `beginTurn`, and then `read` for each link. For example, one link leads to Lyon and
+ * Nice, and these log positions wait:
+ *
+ *   /forward/lyon   10  12  14
+ *   /forward/nice       12  14  15
+ *
+ * The link binds 10 for Lyon, one copy each of 12 and 14 for both, and 15 for Nice. If the receiver had refused the
+ * topic of 12 for Nice, that *lane* would be held. The link would bind 12 for Lyon alone, and Nice's cursor would skip
+ * that topic until the hold ends.
+ *
+ * Invariants:
+ *
+ * - The messages of one topic and path leave a queue in order, apart from those that are too large.
+ * - A cursor that has skipped a topic hears of every event that could let the topic go (`noteChange`).
+ * - While ordinary queues wait for the link too, they and the forward queues get its window in turn.
+ */
 export class ForwardReader {
   readonly oversized: OversizedForwards;
   readonly #context: LinkContext;
@@ -79,6 +101,7 @@ export class ForwardReader {
    * changes, every topic may take another route.
    */
   #network = { sending: [] as readonly AnyLink[], networkLinksVersion: 0 };
+  /** The forward queues that have messages in this turn. */
   #queues: readonly ForwardQueue[] = [];
   /** The queues that each link may read in this turn, by the link's name. */
   readonly #queuesByLink = new Map<string, ForwardQueue[]>();
@@ -114,7 +137,9 @@ export class ForwardReader {
   /** Call it before the links `read`. */
   beginTurn(): void {
     const { local, links } = this.#context;
-    [this.#queues, this.#nowMs, this.#dueMs] = [this.#forwards.queues(), local.now(), Infinity];
+    this.#queues = this.#forwards.queues();
+    this.#nowMs = local.now();
+    this.#dueMs = Infinity;
     if (this.#queues.length > 0 || this.#cursors.size > 0) {
       this.#updateCursors();
       this.#assignQueues();
@@ -170,6 +195,7 @@ export class ForwardReader {
     const { remoteDemand } = this.#context;
     const turns = this.#turnsOf(link);
     const hasFreeWindow = (): boolean => link.window.isOpen && link.freeWindow(this.#nowMs) > 0;
+    // True if the ordinary queues get the free window this time.
     const yields = turns.hasServedTopics && hasFreeWindow() && remoteDemand.isAwaited(link.name);
     if (hasFreeWindow()) turns.hasServedTopics = false;
     const bindings: TopicBinding[] = [];
@@ -187,6 +213,7 @@ export class ForwardReader {
         const overtaking = keepsLogOrder ? null : this.#findOvertaking(link, taking, sources);
         bindings.push(this.#reserve(link, overtaking ?? { message: taking[0]!.message!, sources: taking }));
         turns.hasServedTopics = true;
+        // The message at the cursors has not gone yet, so they stay.
         if (overtaking !== null) continue;
       }
       turns.frontier = Math.max(turns.frontier, position - 1);
@@ -200,7 +227,9 @@ export class ForwardReader {
     return bindings;
   }
 
-  /** Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none. */
+  /**
+   * Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none.
+   */
   #findOvertaking(link: AnyLink, due: readonly Source[], all: readonly Source[]): Copy | null {
     // A message of a refused lane never overtakes: its retry and its rounds are sent only from the cursor.
     const maySend = ({ queue }: Source, message: WaitingForward): boolean =>
@@ -239,7 +268,7 @@ export class ForwardReader {
 
     const before = this.#network;
     const sending = [...links.values()].filter((link) => link.isSending);
-    const networkLinksVersion = this.#forwards.routes.version;
+    const networkLinksVersion = this.#forwards.networkLinks.version;
     const hasSameLinks = sending.length === before.sending.length && sending.every((l, i) => l === before.sending[i]);
     if (hasSameLinks && networkLinksVersion === before.networkLinksVersion) return;
     this.#network = { sending, networkLinksVersion };
@@ -272,16 +301,17 @@ export class ForwardReader {
   }
 
   /**
-   * The links that can carry messages to the queue's broker. A missing route does not rule a link out: a neighbour whose
-   * best route leads back through this broker announces none, although it may have a way around a filter.
+   * The links that can carry messages to the queue's broker. A missing route does not rule a link out: a neighbour
+   * whose best route leads back through this broker announces none, although it may have a way around a filter.
    */
   #linksTo({ broker, host }: ForwardQueue): Iterable<string> {
     const { demand } = this.#context;
-    const { routes } = this.#forwards;
-    if (!routes.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
-    return new Set([...demand.linksTo(broker), ...routes.allLinksTo(broker, host)]);
+    const { networkLinks } = this.#forwards;
+    if (!networkLinks.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
+    return new Set([...demand.linksTo(broker), ...networkLinks.allLinksTo(broker, host)]);
   }
 
+  /** Prepares the link's cursor in the queue: moves it back to the skipped topics that may go now. */
   #open(queue: ForwardQueue, link: AnyLink): Source {
     const { local, demand } = this.#context;
     const byLink = this.#cursors.get(queue.name)!;

@@ -49,7 +49,8 @@ const purgedPerEntryMax = 4000;
  *   to there were meant for the former cluster, and are kept back. The founding with the name `ownFounding` is about
  *   this broker itself, and belongs to no queue.
  *
- * Invariant: the links see a note at once (`routes`, `kept`), and `flush` proposes it until the log has accepted it.
+ * Invariant: the links see a note at once (`networkLinks`, `kept`), and `flush` proposes it until the log has accepted
+ * it.
  */
 export class MasterForwards {
   readonly #context: MasterContext;
@@ -60,13 +61,13 @@ export class MasterForwards {
   /** The entry `beginForwardQueues` is proposed or applied: see `#proposeBeginAndLinkLists`. */
   #hasProposedBegin = false;
   /**
-   * The `LinkList`s of all brokers, from which the possible ways between them follow. These are not the glossary's
-   * routes, which need demand. Invariant: they are those of the log, with `#newLinkLists` and the entries in flight.
+   * The `LinkList`s of all brokers, from which the possible ways between them follow. Invariant: they are those of the
+   * log, with `#newLinkLists` and the entries in flight.
    */
-  readonly routes: NetworkLinks = new NetworkLinks();
+  readonly networkLinks: NetworkLinks = new NetworkLinks();
   /**
-   * The changes of `routes` that the log has not accepted yet. The map has the latest change for each link or broker,
-   * in the order of these changes.
+   * The changes of `networkLinks` that the log has not accepted yet. The map has the latest change for each link or
+   * broker, in the order of these changes.
    */
   readonly #newLinkLists = new Map<string, LinkList>();
   /** The foundings of the forward queues, by queue, including those that the log lacks yet. */
@@ -85,11 +86,14 @@ export class MasterForwards {
     this.#context = context;
     this.#proposer = proposer;
     this.#changes = changes;
-    for (const list of context.state.links.routes.all.values()) this.routes.set(list);
+    for (const list of context.state.links.networkLinks.all.values()) this.networkLinks.set(list);
     this.kept = new Map([...context.state.links.foundings].filter(([name]) => name !== ownFounding));
   }
 
-  /** Whether messages may be dropped or purged. */
+  /**
+   * Whether `drop` and `purge` work. They do from the entry `beginForwardQueues` on, which the master proposes when the
+   * broker's first link opens.
+   */
   get mayRemove(): boolean {
     return this.#hasForwardQueues;
   }
@@ -102,6 +106,7 @@ export class MasterForwards {
     return this.#context.state.links.hasQueues;
   }
 
+  /** The position of the last applied entry. No queue has a message beyond it. */
   get applied(): number {
     return this.#context.state.applied;
   }
@@ -155,9 +160,9 @@ export class MasterForwards {
     return this.#hasForwardQueues && this.#context.state.links.isExcluded(destination, broker, path);
   }
 
-  /** Updates `routes`, and logs the list if it has changed anything. */
+  /** Updates `networkLinks`, and logs the list if it has changed anything. */
   noteLinkList(list: LinkList): void {
-    if (!this.routes.set(list)) return;
+    if (!this.networkLinks.set(list)) return;
     // Deleting first moves the key to the end of the map, so that the log gets the changes in their order.
     this.#newLinkLists.delete(linkListKeyOf(list));
     this.#newLinkLists.set(linkListKeyOf(list), list);
@@ -166,8 +171,8 @@ export class MasterForwards {
 
   /** Returns where this broker's links in that virtual host lead; null: not all of its links are known yet. */
   exitsIn(host: string): readonly LinkExit[] | null {
-    if (!this.#context.state.links.hasAllLinks(this.routes)) return null;
-    return this.routes.own.flatMap((one) => (one.host === host ? one.exits : []));
+    if (!this.#context.state.links.hasAllLinks(this.networkLinks)) return null;
+    return this.networkLinks.own.flatMap((one) => (one.host === host ? one.exits : []));
   }
 
   /**
@@ -218,13 +223,13 @@ export class MasterForwards {
     this.noteFounding(founding);
   }
 
-  /** Proposes the founding as soon as the feature level and the log allow it. */
+  /** Proposes the founding as soon as the log accepts it. */
   noteFounding(founding: Founding): void {
     this.#newFoundings.set(founding.name, founding);
     this.#proposeFoundings();
   }
 
-  /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
+  /** Proposes what has waited for the log. Call it in each turn. */
   flush(): void {
     if (this.#newLinkLists.size > 0 || !this.#hasForwardQueues) this.#proposeBeginAndLinkLists();
     if (this.#newFoundings.size > 0) this.#proposeFoundings();

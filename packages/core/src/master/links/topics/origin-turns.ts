@@ -7,7 +7,7 @@ const groupsMax = 16;
 /** About what a transfer needs on the line besides its message. */
 const transferBytes = 300;
 
-/** The origins whose messages keep their order among each other. */
+/** The origins whose messages keep their order among each other. With `from` above `last`, none of them waits. */
 interface Group {
   /** Its messages that wait are between these positions, both included. */
   from: number;
@@ -30,12 +30,14 @@ function originOf({ path }: WaitingForward): string {
 }
 
 /**
- * Shares a link's bytes equally among the origins of a forward queue's backlog (ADR 0061). It only ever chooses the
- * oldest message of a group. Origins that publish to the same topic form one group, so no message overtakes one of its
- * own origin or of its own topic.
+ * Shares a slow link fairly (ADR 0061). The topic messages for one broker wait in one *forward queue*, and each has an
+ * *origin*: the broker at which it was published. While the queue has a backlog, each origin gets the same bytes.
  *
- * For example, Nice keeps the prices p1 to p900 of Paris for Lyon, with 4 KB each. Its own alerts a1 to a20 follow, with
- * 100 bytes each. The link sends p1, a1 to a11, p2, a12 to a20, p3, p4 and so on.
+ * Invariant: no message overtakes one of its own origin or of its own topic. Origins that publish to the same topic
+ * therefore form one group, and only the oldest message of a group is ever chosen.
+ *
+ * For example, Nice keeps the prices p1 to p900 of Paris for Lyon, with 4 KB each. Its own alerts a1 to a20 follow,
+ * with 100 bytes each. The link sends p1, a1 to a11, p2, a12 to a20, p3, p4 and so on.
  */
 export class OriginTurns {
   readonly #queue: QueueReading;
@@ -139,6 +141,7 @@ export class OriginTurns {
     return !this.isChosen(message) && !this.#queue.isOutOfOrder(message);
   }
 
+  /** Adds the message to the group of its origin, and joins the groups that turn out to share a topic. */
   #assign(message: WaitingForward): void {
     const { destination, position } = message;
     const origin = originOf(message);

@@ -9,6 +9,7 @@ const staleMs = 5000;
 /** Messages that one entry of the log deletes. */
 const droppedPerEntryMax = 4000;
 
+/** The oversized messages of one topic in one queue. */
 interface Group {
   readonly queue: string;
   readonly destination: string;
@@ -24,9 +25,14 @@ interface Group {
 
 /**
  * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they stay in their
- * queue while later ones overtake them. After a pause, one message of each topic is tried again. As long as no message
- * returns as too large, each further attempt has twice as many messages. A new master does not know these messages, and
- * finds them again when it tries to send them.
+ * *forward queue*, where messages wait for that broker, while later ones overtake them. They are tried again, in case a
+ * limit was raised.
+ *
+ * For example, 7 messages of one topic are too large. After 1 s, `takeDue` releases one. It comes back (`add`), so the
+ * pause doubles. Once an attempt does not come back, the next ones release 2 and then 4 messages.
+ *
+ * Invariant: links pass over a message exactly while it is in a group's `positions`. A new master knows no groups, and
+ * finds the messages again when it tries to send them.
  */
 export class OversizedForwards {
   readonly #forwards: MasterForwards;
@@ -96,7 +102,9 @@ export class OversizedForwards {
     });
   }
 
-  /** Deletes the broker's messages, and returns their number. Null: some are on their way, or the log accepts nothing. */
+  /**
+   * Deletes the broker's messages, and returns their number. Null: some are on their way, or the log accepts nothing.
+   */
   discard(broker: string): number | null {
     const groups = [...this.#groups].filter(([, group]) => group.broker === broker);
     if (groups.some(([, { tried }]) => tried > 0)) return null;

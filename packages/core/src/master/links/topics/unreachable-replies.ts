@@ -3,9 +3,12 @@ import { homeBrokerOf, prefixOf } from '@lockstep/kernel';
 import type { MasterPorts } from '../../master-ports.ts';
 
 /**
- * Counts a dropped message if it was for a temporary destination of another broker that has been unreachable for too
- * long. The destinations of one kind at that broker share one count. Clients can send to any number of such names, so a
- * count for each name would have no bound.
+ * Call it for a message that is dropped because its temporary destination is unknown. If that destination belongs to
+ * another broker, whose name it contains, that broker has been unreachable for too long, and the drop is counted for
+ * operators.
+ *
+ * The destinations of one kind at that broker share one count. Clients can send to any number of such names, so a count
+ * for each name would have no bound.
  */
 export function countIfUnreachable({ state: { links }, options }: MasterPorts, destination: string): void {
   const home = links.hasLinked ? homeBrokerOf(destination) : '';

@@ -15,13 +15,19 @@ export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
  * The topic messages of a link that are not stored, in order. A message waits here while it is `pending`
  * (`UnstoredMessage.state`), and until earlier stored messages and announcements are sent. No window limits these
  * messages, so the buffer drops and counts those for which it has no room.
+ *
+ * For example, the log has the stored messages S1 at position 40 and S2 at 41, and N was published between them, so its
+ * `after` is 40. Once S1 is in the link's outbox, `release(41)` makes N due, and the outbox sends it with `take`. The
+ * outbox also calls `take` before it sends S2. Invariant: the link carries S1, N and S2 in this order, or drops N.
  */
 export class UnstoredBuffer {
   readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
   readonly #bytesMax: number;
   readonly #messages = new Fifo<UnstoredMessage>();
   #bytes = 0;
-  /** The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone. */
+  /**
+   * The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone.
+   */
   #released = 0;
   #taken = 0;
 

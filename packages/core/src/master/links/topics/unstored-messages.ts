@@ -35,8 +35,8 @@ export interface UnstoredMessage {
  */
 export class UnstoredMessages {
   /**
-   * Takes each non-stored message for other brokers, in order. Until `LocalBroker.connect` replaces this function, no link is
-   * up, and the messages count as dropped.
+   * Takes each non-stored message for other brokers, in order. Until `LocalBroker.connect` replaces this function, no
+   * link is up, and the messages count as dropped.
    */
   send = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
   readonly #context: MasterContext;

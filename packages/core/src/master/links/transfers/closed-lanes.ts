@@ -9,7 +9,7 @@ interface SeriesLanes {
   readonly id: SeriesId;
   /** The number of each closed lane's last refused transfer, the lowest first. */
   readonly refused: Map<string, number>;
-  /** The number of each closed shared lane's last refused transfer. */
+  /** The same for each closed shared lane, whose name is the list of its topics and patterns. */
   readonly shared: Map<string, number>;
   /** The keys of `shared`, by their topics and patterns. */
   readonly sharedByTopic: DestinationIndex<string>;
@@ -23,13 +23,16 @@ function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly s
 }
 
 /**
- * Keeps later messages from overtaking a refused one (ADR 0061). A refusal closes the transfer's lanes, and all later
- * transfers of a closed lane are refused too. The lane opens again with a transfer that the sender marks as a retry.
- * The sender does that only when all refused messages of the lane are back in their queue.
+ * A *transfer* is a numbered message that arrives over a link, and a *lane* is the transfers of one destination for one
+ * broker. This class is the receiver's memory of the lanes for which it had no room.
  *
- * A refusal can also close *shared lanes*, each with all topics of a full queue (`findSharedLanes`). A retry passes such
- * a lane without opening it, because it may be the retry of another lane with the same topic. The lane opens with the
- * first transfers after its own retry, which report the refusals as settled.
+ * Invariant: no message overtakes a refused one of its lane (ADR 0061). A refusal closes the transfer's lanes, and all
+ * later transfers of a closed lane are refused too. The lane opens again with a transfer that the sender marks as a
+ * retry. The sender does that only when all refused messages of the lane are back in their queue.
+ *
+ * A refusal can also close *shared lanes*, each with all topics of a full queue (`findSharedLanes`). A retry passes
+ * such a lane without opening it, because it may be the retry of another lane with the same topic. The lane opens with
+ * the first transfers after its own retry, which report the refusals as settled.
  *
  * Each transfer has a `number`, and reports as `settled` up to which number its sender has processed the answers. For
  * example, the transfer 5 is refused. 6 was sent before the sender knew that, has `settled` 4, and is held back. The
@@ -53,7 +56,7 @@ export class ClosedLanes {
     return closed.filter((lane) => couldOvertake(transfer, lanes.shared.get(lane)!));
   }
 
-  /** See `TransferAdmission.sharedRefusals`. */
+  /** Returns the shared lanes that these refusals have closed, for the answer to the sender. */
   listShared(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
     const lanes = this.#bySender.get(receivedSeriesKey(series));
     if (lanes === undefined || compareSeries(lanes.id, series) !== 0) return [];
@@ -67,8 +70,8 @@ export class ClosedLanes {
   }
 
   /**
-   * Call it when the log has accepted the entry that stores or refuses the transfer. `shared`: the shared lanes that its
-   * refusal closes.
+   * Call it when the log has accepted the entry that stores or refuses the transfer. `shared`: the shared lanes that
+   * its refusal closes.
    */
   note(transfer: ReceivedTransfer, shared: readonly string[]): void {
     const { series, number, settled, refusal } = transfer;
@@ -133,6 +136,7 @@ function closeShared(
   }
 }
 
+/** Opens the lanes whose last refusal the sender has processed. */
 function forgetSettled({ refused, shared, sharedByTopic, sharedByNumber }: SeriesLanes, settled: number): void {
   for (const [lane, refusedAs] of refused) {
     if (refusedAs > settled) break;

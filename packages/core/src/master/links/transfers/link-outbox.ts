@@ -19,15 +19,24 @@ type SendAction =
 const recordsPerReadMax = 64;
 
 /**
- * The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. No message
- * overtakes the announcement of an earlier subscription to a topic, because a reply to the message on that topic would
- * find no subscriber, and be lost.
+ * What a link has yet to write to its connection, in order. There are three kinds: messages of the protocol (`send`),
+ * stored messages by their number in the link's series (`sendBound`), and topic messages that are not stored.
+ *
+ * Invariants:
+ *
+ * - `#waiting` leaves in order. A stored message stops all behind it until its record has been read from the log.
+ * - No message overtakes the announcement of an earlier subscription to a topic. Announcements go in numbered
+ *   *batches*, and a message stays in `#held` until its batch is sent.
+ *
+ * For example, a client subscribes to /topic/answers, and then sends a request. The subscription will be in batch 4, so
+ * the request is held until then. Otherwise the reply could find no subscriber at the other broker, and be lost.
  */
 export class LinkOutbox {
   readonly #link: string;
   readonly #local: LocalBroker;
   readonly #demand: NetworkDemand;
   readonly #connections: ConnectionPort;
+  /** The actions from the index `#head` on are still to be sent. */
   #waiting: SendAction[] = [];
   #head = 0;
   /** Messages that wait for a batch of announcements. */
@@ -44,6 +53,7 @@ export class LinkOutbox {
     this.#connections = connections;
   }
 
+  /** True if messages are held, so that the link should announce at once. */
   get awaitsAnnouncement(): boolean {
     return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
   }
@@ -101,8 +111,10 @@ export class LinkOutbox {
         const copy = bound?.at(action.number);
         if (this.#local.checksInvariants && copy !== undefined)
           assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
+        // A copy without `place` is of a topic. The non-stored messages that were published before it go first.
         if (copy?.place === null && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
         const message = copy === undefined ? null : this.#local.reader.toForwarded(copy);
+        // Undefined: the record is unreadable. Null: it is not in memory yet, or there is no copy.
         if (message === undefined) return action.number;
         if (message === null && copy !== undefined) {
           this.#readAhead();
@@ -126,6 +138,7 @@ export class LinkOutbox {
     for (const { action } of this.#held.splice(0, first === -1 ? Infinity : first)) this.#waiting.push(action);
   }
 
+  /** Requests the records of the next stored messages from the log. */
   #readAhead(): void {
     const series = this.#local.state.seriesOf(this.#link);
     const copies: BoundCopy[] = [];

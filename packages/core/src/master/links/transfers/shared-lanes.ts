@@ -4,8 +4,13 @@ import { keepsNewMessagesOut } from '../../limits/queue-limits.ts';
 import type { MasterContext } from '../../master-context.ts';
 
 /**
+ * When this broker refuses a message from a link, it also refuses the later ones of that topic, so that none overtakes
+ * it. These form a *lane*. A queue that collects several topics needs one order across them, so its topics form a
+ * *shared lane*, which is named by the list of these topics and patterns.
+ *
  * Returns the shared lanes that the refusal of a topic's message closes: one for each full queue that would get the
- * message. Such a lane is named by the list of the queue's topics and patterns.
+ * message. For example, a full queue collects /topic/order.>, and /topic/order.paid is refused. The result is
+ * [/topic/order.>], so /topic/order.shipped waits too.
  *
  * If no queue is full, the refusal has another cause, such as a second broker to which the copy is addressed. It then
  * closes the lanes of all the message's queues with `reject-publish`. A queue that is catching up has room most of the

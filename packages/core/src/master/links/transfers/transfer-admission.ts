@@ -23,7 +23,9 @@ function mayShareLanes({ message }: ReceivedTransfer, { addressees }: PricedMess
 }
 
 /**
- * Decides whether this broker stores a transfer, or refuses it, so that the sender keeps the message.
+ * Decides whether this broker stores a *transfer*, a numbered message from a link, or refuses it, so that the sender
+ * keeps the message. The transfers of one destination for one broker form a *lane*. The topics that feed one queue also
+ * form a *shared lane*.
  *
  * A `TransferRefusal` names what is at fault: the `message` is too large, its `destination` has no room, or its
  * temporary queue is `gone`. A topic message or a reply names its receiving brokers in `to`; for a queue's message that

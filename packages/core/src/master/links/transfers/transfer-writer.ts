@@ -27,11 +27,15 @@ const overtakenMax = 10_000;
 const noQueues: readonly string[] = [];
 
 /**
- * Writes the messages that arrive over links to the log. `TransferAdmission` decides which of them are refused, and
- * `UnstoredMessages` takes the topic messages that need no entry.
+ * Writes the messages that arrive over links to the log. A *transfer* is such a message with its number on the link.
+ * `TransferAdmission` decides which transfers are refused, and `UnstoredMessages` takes the topic messages that need no
+ * entry.
  *
- * Invariant: each transfer becomes an entry, even if it is refused. The entry then only uses up the transfer's number,
- * and the sender keeps the message. If a method returns false, the link must offer the same message again later.
+ * Invariant: each transfer becomes an entry, even if it is refused, because the log accepts the numbers only without a
+ * gap. For example, 7 is for a full queue, and 8 for another one. The entry of 7 records only the refusal, and the
+ * sender keeps that message. The entry of 8 stores its message.
+ *
+ * If a method returns false, nothing has happened, and the link must offer the same message again later.
  */
 export class TransferWriter {
   readonly #context: MasterContext;
@@ -85,7 +89,8 @@ export class TransferWriter {
   /**
    * Proposes the entry for one transfer, which stores the message or records its refusal. False: offer it again later.
    *
-   * `received.refusal` is the earlier result of `TransferAdmission.refusalOf`. A transfer without one can still be refused here.
+   * `received.refusal` is the earlier result of `TransferAdmission.refusalOf`. A transfer without one can still be
+   * refused here.
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
