@@ -84,6 +84,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a job runs alone after one lost connection': 32,
   'a job runs beside others in its last attempt after a lost connection': 34,
   'explain does not name the job that runs alone': 16,
+  'replies wait while their forward queue has a backlog': 71011196,
   'all users share the chosen names of temporary destinations': 3,
   'XA: a new master gives a message that is handed back to another consumer': 8,
   'the next master does not learn of kept messages': 3,

@@ -31,4 +31,18 @@ export const neighbourMutants: readonly Mutant[] = [
     ],
     trial,
   },
+  // The workers keep their pace, and all replies arrive after the fault. Only the replies' lost places show this bug.
+  {
+    name: 'replies wait while their forward queue has a backlog',
+    edits: [
+      {
+        file: 'core/build/src/master/links/topics/forward-reader.js',
+        from: '#judge(link, queue, message) {',
+        to: `#judge(link, queue, message) {
+          const hasBacklog = this.#cursors.get(queue.name).get(link).origins !== null;
+          if (hasBacklog && !isNamedTopic(message.destination)) return 'wait';`,
+      },
+    ],
+    trial,
+  },
 ];
