@@ -389,14 +389,14 @@ export class Edge {
   ): void {
     const { sequence, cancellations } = this.#parts;
     if (epoch !== sequence.epoch) return;
-    this.#sessions.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects, key);
+    this.#sessions.outcomes.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects, key);
     if (cancellations.hasWork) cancellations.handleCompleted(number);
   }
 
   /** The log has refused all incomplete numbers of a sequence up to `through`. */
   refuseNumbers(epoch: number, through: number, refusal: Refusal, effects: BrokerEffect[]): void {
     const { sequence } = this.#parts;
-    if (epoch === sequence.epoch) this.#sessions.completeNumbers(through, refusal, [], effects);
+    if (epoch === sequence.epoch) this.#sessions.outcomes.completeNumbers(through, refusal, [], effects);
   }
 
   /** The log contains a message that each node delivers to its own subscribers: see `TopicMessages`. */
@@ -419,7 +419,7 @@ export class Edge {
     const sequence = state.sequences.get(this.#options.node);
     this.#attachment.setEpoch(sequence?.run === this.#options.run ? sequence.epoch : 0, effects);
     if (sequence !== undefined && sequence.epoch === proposals.epoch)
-      this.#sessions.abandonSkipped(sequence.number, effects);
+      this.#sessions.outcomes.abandonSkipped(sequence.number, effects);
   }
 
   /** Ends the sessions that subscribe to topics, with an ERROR that says why they may miss messages. */

@@ -104,7 +104,7 @@ export class MasterAttachment {
     this.#parts.sequence.accepted = 0;
     // The next attachment can list only granted client-ids, so the requests that still wait for one are refused.
     for (const claim of consumers.pendingClaims()) {
-      this.#sessions.answer(claim, overloaded('CONNECT'), effects);
+      this.#sessions.outcomes.answer(claim, overloaded('CONNECT'), effects);
       consumers.remove(claim.key);
     }
     const waiting = this.#inbox;
@@ -116,7 +116,7 @@ export class MasterAttachment {
       // These are handled now, because the next master does not repeat all of them, such as advisories.
       if (message.type === 'publish') topicMessages.publish(message, true);
       else if (message.type === 'published')
-        this.#sessions.completePublications(message.number, message.refusal, effects);
+        this.#sessions.outcomes.completePublications(message.number, message.refusal, effects);
     }
   }
 
@@ -226,7 +226,7 @@ export class MasterAttachment {
       case 'confirmRefusals':
         return this.#parts.outbox.send({ type: 'refusalsConfirmed', number: message.number });
       case 'published':
-        return this.#sessions.completePublications(message.number, message.refusal, effects);
+        return this.#sessions.outcomes.completePublications(message.number, message.refusal, effects);
       case 'interested':
         return answer(this.#parts.topicRequests.take(message.topic), null, effects);
       case 'unbound':
@@ -293,7 +293,7 @@ export class MasterAttachment {
     if (consumer === undefined) return;
     if (message.type === 'unsubscribed') {
       // The receipt waits until the log has returned the client's messages.
-      if (consumer.outstanding.length === 0) this.#sessions.answer(consumer, null, effects);
+      if (consumer.outstanding.length === 0) this.#sessions.outcomes.answer(consumer, null, effects);
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
       if (message.refusal !== null && requestedDeclaration(consumer)?.kind === 'expiry')
@@ -312,7 +312,7 @@ export class MasterAttachment {
       if (message.refusal === null && token !== null && isClientDestination(consumer.destination)) {
         consumer.token = null;
         localCopies.whenSynced((later) => session.reply(token, null, later));
-      } else this.#sessions.answer(consumer, message.refusal, effects);
+      } else this.#sessions.outcomes.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
       else if (isAuxiliaryKey(consumer.destination)) consumers.end(consumer, 'clean');
       else consumers.reportDraining(consumer);

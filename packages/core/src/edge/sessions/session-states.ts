@@ -1,5 +1,5 @@
 // The states of an `EdgeSession`. A session has one state in each of the four diagrams, and they change independently.
-// `EdgeSessions` explains the order of requests that they protect.
+// `SessionRequests` explains the order of requests that they protect.
 import type { Request } from '../../model/requests.ts';
 
 /**
@@ -70,7 +70,7 @@ export const clearOrder: TopicOrder = { state: 'clear' };
 export const linkedOrder: TopicOrder = { state: 'linked' };
 
 /**
- * Whether the `RequestGate` lets the session's requests through to `EdgeSessions`.
+ * Whether the `RequestGate` lets the session's requests through to `SessionRequests`.
  *
  * ```text
  *          a request takes the master several steps, such as the declaration of a stream
