@@ -5,7 +5,7 @@ const demand = 'core/build/src/master/links/demand/network-demand.js';
 const masterLinks = 'core/build/src/master/links/master-links.js';
 const commands = 'core/build/src/state/links/link-commands.js';
 const recovery = 'core/build/src/state/links/link-recovery.js';
-const local = 'core/build/src/master/links/master-link-local.js';
+const local = 'core/build/src/master/links/local-broker.js';
 const incoming = 'core/build/src/master/links/transfers/transfer-writer.js';
 
 /** The last statement before a new master's links begin. */
