@@ -4,9 +4,11 @@ import { createInterface } from 'node:readline';
 import {
   benchJavaOptions,
   buildJmsBench,
+  createListenerKeys,
   startArtemis,
   startClassic,
   startLockstepForJms,
+  startLockstepWithTls,
 } from '../bench/jms/jms-systems.ts';
 import type { JmsSystem } from '../bench/jms/jms-systems.ts';
 import { cpuSeconds } from '../bench/processes.ts';
@@ -16,28 +18,42 @@ import { median } from '../shared/statistics.ts';
 import { Table } from '../shared/table.ts';
 
 const loads = ['many', 'single', 'batches', 'relay', 'request', 'requests'];
-const { only, runs, seconds, warmUp, bytes, nodes, peers } = measurement(
+/** These do not run over STOMP. The last one leaves its messages in the broker. */
+const jmsLoads = ['selectors', 'topic', 'durable', 'pull', 'template', 'maps', 'xa', 'browse'];
+const { only, runs, seconds, warmUp, bytes, nodes, peers, tls } = measurement(
   'jms',
-  `One Java program with ActiveMQ's client sends persistent texts with four properties. It needs Java 17 and Maven. The brokers take turns.
-  many      16 producers that wait for each send, and 16 consumers
-  single    one such producer, and one consumer
-  batches   one producer and one consumer, with transactions of 100
-  relay     one worker that takes a message and sends one in each transaction
-  request   one requester that waits for each reply, and one responder
-  requests  16 such requesters, and 16 responders`,
+  `One Java program with ActiveMQ's client sends persistent texts with four properties, and consumes them with listeners. It needs Java 17 and Maven. The brokers take turns.
+  many       16 producers that wait for each send, and 16 consumers
+  single     one such producer, and one consumer
+  batches    one producer and one consumer, with transactions of 100
+  relay      one worker that takes a message and sends one in each transaction
+  request    one requester that waits for each reply, and one responder
+  requests   16 such requesters, and 16 responders
+These loads run only if --only names them:
+  selectors  like many, and each consumer selects the messages of one producer
+  topic      4 producers and 50 subscribers; it counts deliveries
+  durable    the same with durable subscriptions
+  pull       16 clients with a prefetch of 0, which send a message and receive one
+  template   a new connection for each send and each receive, like JmsTemplate without a pool
+  maps       like many, with map messages of 20 entries
+  xa         like relay, with XA and two phases
+  browse     one browser of a queue with 100,000 messages`,
 )
-  .addOption(new Option('--only <names...>', 'the loads').choices(loads).default(loads))
+  .addOption(new Option('--only <names...>', 'the loads').choices([...loads, ...jmsLoads]).default(loads))
   .option('--runs <n>', 'runs of each load', wholeNumber, 5)
   .option('--seconds <n>', 'duration of a run', wholeNumber, 2)
   .option('--warm-up <seconds>', 'duration of the run that precedes them', wholeNumber, 10)
   .option('--bytes <n>', 'size of a text', wholeNumber, 1024)
   .addOption(new Option('--nodes <n...>', "Lockstep's nodes").choices(['1', '3']).default(['1', '3']))
   .option('--peers', 'also measure ActiveMQ Classic and Artemis', false)
+  .addOption(new Option('--tls', 'use TLS, with one node and with ActiveMQ Classic only').conflicts('nodes'))
   .parse()
   .opts();
 
 await buildJmsBench(peers);
-const java = spawn('java', [...benchJavaOptions, 'lockstep.bench.Loads'], { stdio: ['pipe', 'pipe', 'inherit'] });
+const keys = tls === true ? await createListenerKeys() : null;
+const javaOptions = [...benchJavaOptions, ...(keys?.javaOptions ?? [])];
+const java = spawn('java', [...javaOptions, 'lockstep.bench.Loads'], { stdio: ['pipe', 'pipe', 'inherit'] });
 const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]();
 
 async function nextLine(): Promise<string> {
@@ -62,30 +78,42 @@ async function measureRun(system: JmsSystem, uri: string, load: string, duration
   };
 }
 
-function formatCell(results: readonly Figures[]): string {
+function formatCell(results: readonly Figures[] | undefined): string {
+  if (results === undefined) return '–';
   const rounded = (of: keyof Figures): string =>
     Number(median(results.map((one) => one[of])).toPrecision(3)).toLocaleString('en-US');
   return `${rounded('perSecond')} (${rounded('microseconds')})`;
 }
 
+function listStarts(): (() => Promise<JmsSystem>)[] {
+  const starts: (() => Promise<JmsSystem>)[] = [];
+  if (keys !== null) {
+    starts.push(() => startLockstepWithTls(keys));
+    if (peers) starts.push(() => startClassic(keys));
+    return starts;
+  }
+  if (nodes.includes('1')) starts.push(() => startLockstepForJms(1));
+  if (nodes.includes('1') && peers) starts.push(startClassic, () => startArtemis(false));
+  if (nodes.includes('3')) starts.push(() => startLockstepForJms(3));
+  if (nodes.includes('3') && peers) starts.push(() => startArtemis(true));
+  return starts;
+}
+
 const systems: JmsSystem[] = [];
 try {
-  if (nodes.includes('1')) systems.push(await startLockstepForJms(1));
-  if (nodes.includes('1') && peers) for (const start of [startClassic, startArtemis]) systems.push(await start(false));
-  if (nodes.includes('3')) systems.push(await startLockstepForJms(3));
-  if (nodes.includes('3') && peers) systems.push(await startArtemis(true));
+  for (const start of listStarts()) systems.push(await start());
   const columns = systems.flatMap((system) =>
     Object.entries(system.uris).map(([name, uri]) => ({ system, name, uri })),
   );
-  const table = new Table([['load', 8], ...columns.map(({ name }) => [name, 16] as const)], 1);
+  const table = new Table([['load', 9], ...columns.map(({ name }) => [name, 16] as const)], 1);
   print(`messages a second, and in brackets the broker's CPU time for each in µs\n\n${table.head()}`);
   for (const load of only) {
-    for (const { system, uri } of columns) await measureRun(system, uri, load, warmUp);
-    const results = columns.map((): Figures[] => []);
+    const measured = columns.filter(({ uri }) => loads.includes(load) || !uri.startsWith('stomp:'));
+    for (const { system, uri } of measured) await measureRun(system, uri, load, warmUp);
+    const results = new Map(measured.map(({ uri }): [string, Figures[]] => [uri, []]));
     for (let run = 0; run < runs; run++)
-      for (const [i, { system, uri }] of columns.entries())
-        results[i]!.push(await measureRun(system, uri, load, seconds));
-    print(table.row([load, ...results.map(formatCell)]));
+      for (const { system, uri } of measured) results.get(uri)!.push(await measureRun(system, uri, load, seconds));
+    print(table.row([load, ...columns.map(({ uri }) => formatCell(results.get(uri)))]));
   }
 } finally {
   java.kill();

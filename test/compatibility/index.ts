@@ -7,6 +7,7 @@ export type { Certificate, RestartableServer, RunningServer, Server } from './se
 export { spawnActiveMq, spawnActiveMqBrokers } from './servers/activemq-process.ts';
 export { startActiveMq } from './servers/activemq.ts';
 export { killChild, spawnServer, stopChild, untilConnects } from './servers/foreign.ts';
+export { keyStores } from './servers/java-keys.ts';
 export { startLockstep } from './servers/lockstep.ts';
 export { rabbitMqEnvironment, rabbitMqProgram, spawnPortMapper, spawnRabbitMq } from './servers/rabbitmq-process.ts';
 export { startRabbitMq } from './servers/rabbitmq.ts';

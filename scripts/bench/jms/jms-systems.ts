@@ -2,13 +2,14 @@
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { killChild } from '@lockstep/test/compatibility';
-import { freePorts, ProcessCluster, RawClient, until } from '@lockstep/test/harness';
+import { keyStores, killChild } from '@lockstep/test/compatibility';
+import type { Certificate } from '@lockstep/test/compatibility';
+import { Authority, freePorts, ProcessCluster, RawClient, until } from '@lockstep/test/harness';
 
 import type { Measured } from '../processes.ts';
 import { benchConfig } from '../systems/lockstep.ts';
@@ -38,7 +39,40 @@ export async function buildJmsBench(withPeers: boolean): Promise<void> {
   await run('mvn', ['--batch-mode', '--quiet', ...goals], { cwd: project });
 }
 
-const failoverTo = (port: number): string => `failover:(tcp://127.0.0.1:${port})`;
+const failoverTo = (port: number, scheme = 'tcp'): string => `failover:(${scheme}://127.0.0.1:${port})`;
+
+/** The certificate of a broker's listener, and the options with which a Java program has and trusts it. */
+export interface ListenerKeys extends Certificate {
+  readonly javaOptions: readonly string[];
+}
+
+/** The files are written into the project's `target`. */
+export async function createListenerKeys(): Promise<ListenerKeys> {
+  const directory = join(project, 'target/keys');
+  await rm(directory, { recursive: true, force: true });
+  await mkdir(directory);
+  const certificate = await (await Authority.create('authority')).certify(directory, 'broker');
+  keyStores(certificate, directory);
+  const javaOptions = Object.entries({ keyStore: 'own.p12', trustStore: 'trusted.p12' }).flatMap(([store, file]) => [
+    `-Djavax.net.ssl.${store}=${join(directory, file)}`,
+    `-Djavax.net.ssl.${store}Password=changeit`,
+  ]);
+  return { ...certificate, javaOptions };
+}
+
+/** One node, whose only listener for clients has TLS. */
+export async function startLockstepWithTls({ cert, key }: ListenerKeys): Promise<JmsSystem> {
+  const cluster = await ProcessCluster.prepare({ nodes: 1 });
+  const node = cluster.nodes[0]!;
+  const [port = 0] = await freePorts(1);
+  await cluster.configure(`${benchConfig}tls: ${JSON.stringify({ cert, key })}
+listeners: [{ openwires: 127.0.0.1:${port} }]
+admin: { listen: 127.0.0.1:${node.adminPort} }
+`);
+  cluster.revive(node, [], true);
+  await cluster.settled();
+  return { uris: { 'Lockstep, 1 node': failoverTo(port, 'ssl') }, nodes: [node], stop: async () => cluster.stop() };
+}
 
 /** All clients are at the master, as they are at the peers' active broker. */
 export async function startLockstepForJms(nodes: number): Promise<JmsSystem> {
@@ -77,17 +111,20 @@ async function startPeer(
   }
 }
 
-export function startClassic(): Promise<JmsSystem> {
+/** With `keys`, its connector has TLS. */
+export function startClassic(keys?: ListenerKeys): Promise<JmsSystem> {
+  const scheme = keys === undefined ? 'tcp' : 'ssl';
   return startPeer('ActiveMQ Classic 6.3', async (directory, children) => {
     const [port = 0] = await freePorts(1);
-    const args = ['-Xmx1g', ...benchJavaOptions, 'lockstep.bench.Classic', directory, `tcp://127.0.0.1:${port}`];
+    const options = ['-Xmx1g', ...benchJavaOptions, ...(keys?.javaOptions ?? [])];
+    const args = [...options, 'lockstep.bench.Classic', directory, `${scheme}://127.0.0.1:${port}`];
     children.push(spawn('java', args, { stdio: ['ignore', 'ignore', 'inherit'] }));
     await until('ActiveMQ to listen', async () => {
       const client = await RawClient.open(port).catch(() => null);
       client?.drop();
       return client !== null;
     });
-    return failoverTo(port);
+    return failoverTo(port, scheme);
   });
 }
 

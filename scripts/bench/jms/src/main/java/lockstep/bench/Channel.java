@@ -8,11 +8,8 @@ interface Channel {
   /** Sends a request, and returns when its reply has arrived. */
   void request(String queue) throws Exception;
 
-  /** Opens the consumer from which {@link #receive} takes its messages. */
-  void subscribe(String queue) throws Exception;
-
-  /** Takes a message, and replies if it is a request. Returns false after a short wait in vain. */
-  boolean receive() throws Exception;
+  /** Takes messages in another thread, which replies to a request and then runs the step. */
+  void listen(String queue, Run.Step afterMessage) throws Exception;
 
   void commit() throws Exception;
 

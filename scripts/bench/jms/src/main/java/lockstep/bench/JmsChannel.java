@@ -11,24 +11,31 @@ import org.apache.activemq.ActiveMQConnectionFactory;
 
 /** A channel over ActiveMQ's client, with its default settings. */
 final class JmsChannel implements Channel {
+  final Session session;
+  final MessageProducer producer;
   private final String body;
   private final Connection connection;
-  private final Session session;
-  private final MessageProducer producer;
-  private MessageConsumer consumer;
+  private MessageConsumer replies;
   private TemporaryQueue replyQueue;
   private long sent;
 
   JmsChannel(String uri, String body, boolean isTransacted) throws JMSException {
+    this(new ActiveMQConnectionFactory(uri).createConnection(), body, isTransacted);
+  }
+
+  JmsChannel(Connection connection, String body, boolean isTransacted) throws JMSException {
     this.body = body;
-    connection = new ActiveMQConnectionFactory(uri).createConnection();
+    this.connection = connection;
     connection.start();
     session = connection.createSession(isTransacted, Session.AUTO_ACKNOWLEDGE);
     producer = session.createProducer(null);
   }
 
-  private Message createMessage() throws JMSException {
-    Message message = session.createTextMessage(body);
+  Message createText() throws JMSException {
+    return withProperties(session.createTextMessage(body));
+  }
+
+  Message withProperties(Message message) throws JMSException {
     message.setStringProperty("region", "europe");
     message.setIntProperty("amount", 250);
     message.setLongProperty("order", ++sent);
@@ -38,33 +45,35 @@ final class JmsChannel implements Channel {
 
   @Override
   public void send(String queue) throws JMSException {
-    producer.send(session.createQueue(queue), createMessage());
+    producer.send(session.createQueue(queue), createText());
   }
 
   @Override
   public void request(String queue) throws JMSException {
     if (replyQueue == null) {
       replyQueue = session.createTemporaryQueue();
-      consumer = session.createConsumer(replyQueue);
+      replies = session.createConsumer(replyQueue);
     }
-    Message request = createMessage();
+    Message request = createText();
     request.setJMSReplyTo(replyQueue);
     producer.send(session.createQueue(queue), request);
-    consumer.receive();
+    replies.receive();
   }
 
   @Override
-  public void subscribe(String queue) throws JMSException {
-    consumer = session.createConsumer(session.createQueue(queue));
+  public void listen(String queue, Run.Step afterMessage) throws JMSException {
+    listen(session.createConsumer(session.createQueue(queue)), afterMessage);
   }
 
-  @Override
-  public boolean receive() throws JMSException {
-    Message message = consumer.receive(Loads.IDLE_MS);
-    if (message != null && message.getJMSReplyTo() != null) {
-      producer.send(message.getJMSReplyTo(), createMessage());
+  void listen(MessageConsumer consumer, Run.Step afterMessage) throws JMSException {
+    consumer.setMessageListener(message -> Run.orExit(() -> handle(message, afterMessage)));
+  }
+
+  private void handle(Message message, Run.Step afterMessage) throws Exception {
+    if (message.getJMSReplyTo() != null) {
+      producer.send(message.getJMSReplyTo(), createText());
     }
-    return message != null;
+    afterMessage.run();
   }
 
   @Override

@@ -1,96 +1,53 @@
 package lockstep.bench;
 
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Scanner;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * Runs one load for each line "URI LOAD BYTES SECONDS" of its input. It prints "ready" when its
- * clients are connected, and then the number of messages and the nanoseconds that they took.
- */
+/** Runs one load for each line "URI LOAD BYTES SECONDS" of its input. */
 public final class Loads {
-  static final int IDLE_MS = 20;
-  private static final ExecutorService THREADS = Executors.newCachedThreadPool();
-
-  private final String uri;
-  private final String queue;
-  private final String body;
-  private final List<Channel> channels = new ArrayList<>();
-  private final List<Callable<Object>> clients = new ArrayList<>();
-  private final AtomicInteger producers = new AtomicInteger();
-  private final AtomicLong sent = new AtomicLong();
-  private final AtomicLong received = new AtomicLong();
-  private long endNanos;
-
-  private interface Step {
-    void run() throws Exception;
-  }
-
-  private Loads(String uri, String load, int bytes) throws Exception {
-    this.uri = uri;
-    queue = "bench." + load;
-    body = "x".repeat(bytes);
-    switch (load) {
-      case "many" -> addPairs(16, 1);
-      case "single" -> addPairs(1, 1);
-      case "batches" -> addPairs(1, 100);
-      case "relay" -> addRelay();
-      case "request" -> addRequesters(1);
-      case "requests" -> addRequesters(16);
-      default -> throw new IllegalArgumentException("there is no load " + load);
-    }
-  }
+  private Loads() {}
 
   /** Serves the lines of the input. */
-  public static void main(String[] arguments) throws Exception {
-    try {
-      for (Scanner input = new Scanner(System.in); input.hasNext(); ) {
-        new Loads(input.next(), input.next(), input.nextInt()).run(input.nextInt());
-      }
-    } catch (Exception error) {
-      error.printStackTrace();
+  public static void main(String[] arguments) {
+    for (Scanner input = new Scanner(System.in); input.hasNext(); ) {
+      String uri = input.next();
+      String load = input.next();
+      Run run = new Run(uri, "bench." + load, "x".repeat(input.nextInt()));
+      Run.orExit(() -> addClients(run, load));
+      Run.orExit(() -> run.measure(input.nextInt()));
     }
     System.exit(0);
   }
 
-  private void run(int seconds) throws Exception {
-    System.out.println("ready");
-    long startNanos = System.nanoTime();
-    endNanos = startNanos + seconds * 1_000_000_000L;
-    for (Future<Object> client : THREADS.invokeAll(clients)) {
-      client.get();
+  private static void addClients(Run run, String load) throws Exception {
+    switch (load) {
+      case "many" -> addPairs(run, 16, 1);
+      case "single" -> addPairs(run, 1, 1);
+      case "batches" -> addPairs(run, 1, 100);
+      case "relay" -> addRelay(run);
+      case "request" -> addRequesters(run, 1);
+      case "requests" -> addRequesters(run, 16);
+      default -> JmsLoads.addClients(run, load);
     }
-    System.out.println(received.get() + " " + (System.nanoTime() - startNanos));
-    for (Channel channel : channels) {
-      channel.close();
-    }
-  }
-
-  private Channel open(boolean isTransacted) throws Exception {
-    Channel channel =
-        uri.startsWith("stomp:")
-            ? new StompChannel(uri, body, isTransacted)
-            : new JmsChannel(uri, body, isTransacted);
-    channels.add(channel);
-    return channel;
   }
 
   /** With a batch of more than one message, both sides use transactions of that size. */
-  private void addPairs(int count, int batch) throws Exception {
+  private static void addPairs(Run run, int count, int batch) throws Exception {
     for (int i = 0; i < count; i++) {
-      addConsumer(batch);
-      Channel producer = open(batch > 1);
-      addProducer(
+      Channel consumer = run.open(batch > 1);
+      consumer.listen(
+          run.name,
+          () -> {
+            if (batch > 1 && (run.received.get() + 1) % batch == 0) {
+              consumer.commit();
+            }
+            run.received.incrementAndGet();
+          });
+      Channel producer = run.open(batch > 1);
+      run.repeat(
           batch,
           () -> {
             for (int j = 0; j < batch; j++) {
-              producer.send(queue);
+              producer.send(run.name);
             }
             if (batch > 1) {
               producer.commit();
@@ -99,68 +56,32 @@ public final class Loads {
     }
   }
 
-  private void addRequesters(int count) throws Exception {
+  private static void addRequesters(Run run, int count) throws Exception {
     for (int i = 0; i < count; i++) {
-      addConsumer(1);
-      Channel requester = open(false);
-      addProducer(1, () -> requester.request(queue));
+      run.open(false).listen(run.name, run.received::incrementAndGet);
+      Channel requester = run.open(false);
+      run.repeat(1, () -> requester.request(run.name));
     }
   }
 
   /** One worker sends a new message to its queue for each that it takes, and so never runs dry. */
-  private void addRelay() throws Exception {
+  private static void addRelay(Run run) throws Exception {
     int circulating = 10;
-    Channel worker = open(true);
-    worker.subscribe(queue);
+    Channel worker = run.open(true);
     for (int i = 0; i < circulating; i++) {
-      worker.send(queue);
+      worker.send(run.name);
     }
     worker.commit();
-    clients.add(
+    run.expected.set(circulating);
+    worker.listen(
+        run.name,
         () -> {
-          for (int left = circulating; left > 0; ) {
-            if (!worker.receive()) {
-              continue;
-            }
-            if (System.nanoTime() < endNanos) {
-              worker.send(queue);
-            } else {
-              left--;
-            }
-            worker.commit();
-            received.incrementAndGet();
+          if (run.hasTimeLeft()) {
+            run.expected.incrementAndGet();
+            worker.send(run.name);
           }
-          return null;
-        });
-  }
-
-  private void addProducer(int messagesInStep, Step step) {
-    producers.incrementAndGet();
-    clients.add(
-        () -> {
-          try {
-            while (System.nanoTime() < endNanos) {
-              step.run();
-              sent.addAndGet(messagesInStep);
-            }
-          } finally {
-            producers.decrementAndGet();
-          }
-          return null;
-        });
-  }
-
-  private void addConsumer(int batch) throws Exception {
-    Channel consumer = open(batch > 1);
-    consumer.subscribe(queue);
-    clients.add(
-        () -> {
-          while (producers.get() > 0 || received.get() < sent.get()) {
-            if (consumer.receive() && received.incrementAndGet() % batch == 0 && batch > 1) {
-              consumer.commit();
-            }
-          }
-          return null;
+          worker.commit();
+          run.received.incrementAndGet();
         });
   }
 }

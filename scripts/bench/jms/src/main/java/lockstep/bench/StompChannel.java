@@ -12,7 +12,6 @@ import java.util.Scanner;
 import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 
 /** A channel over STOMP that has the JMS client's headers, and waits at the same points. */
 final class StompChannel implements Channel {
@@ -23,6 +22,7 @@ final class StompChannel implements Channel {
   private final BlockingQueue<String> answers = new LinkedBlockingQueue<>();
   private final List<String> received = new ArrayList<>();
   private final String idPrefix = "ID\\c" + UUID.randomUUID() + "\\c1\\c1\\c";
+  private Thread listener;
   private long sent;
   private boolean hasBegun;
   private boolean awaitsReplies;
@@ -81,20 +81,24 @@ final class StompChannel implements Channel {
   }
 
   @Override
-  public void subscribe(String queue) throws Exception {
+  public void listen(String queue, Run.Step afterMessage) throws Exception {
     subscribeTo("/queue/" + queue);
+    listener = new Thread(() -> Run.orExit(() -> serve(afterMessage)));
+    listener.start();
+  }
+
+  private void serve(Run.Step afterMessage) throws Exception {
+    for (String message = messages.take(); !message.isEmpty(); message = messages.take()) {
+      handle(message);
+      afterMessage.run();
+    }
   }
 
   private void subscribeTo(String destination) throws Exception {
     ask("SUBSCRIBE\nid:1\nack:client-individual\ndestination:" + destination + "\n", "");
   }
 
-  @Override
-  public boolean receive() throws Exception {
-    String message = messages.poll(Loads.IDLE_MS, TimeUnit.MILLISECONDS);
-    if (message == null) {
-      return false;
-    }
+  private void handle(String message) throws Exception {
     if (isTransacted) {
       received.add(message);
     } else {
@@ -104,7 +108,6 @@ final class StompChannel implements Channel {
     if (replyTo != null) {
       sendTo(replyTo, "");
     }
-    return true;
   }
 
   @Override
@@ -119,6 +122,11 @@ final class StompChannel implements Channel {
 
   @Override
   public void close() throws Exception {
+    if (listener != null) {
+      // The empty text ends the listener's thread.
+      messages.add("");
+      listener.join();
+    }
     ask("DISCONNECT\n", "");
     socket.close();
   }
