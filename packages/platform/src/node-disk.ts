@@ -181,8 +181,8 @@ class NodeFile implements DiskFile {
   readonly #path: string;
   readonly #reopen: () => Promise<FileHandle>;
   /**
-   * A second handle of the file, whose writes are on disk when they return. One task of a worker thread then both
-   * writes and syncs. Null until it is needed.
+   * A second handle of the file, whose writes are on disk when they return. One call then both writes and
+   * syncs. Null until it is needed.
    */
   #synced: FileHandle | null = null;
   readonly #hooks: DiskHooks;
@@ -234,9 +234,8 @@ class NodeFile implements DiskFile {
 
   async #writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
     const bytes = countBytes(chunks);
-    // An ordinary write and sync, instead of a synchronous write, if the work is short enough for the event loop, or if
-    // earlier writes have left unsynced bytes, which a synchronous write would not cover.
-    if (this.#writtenBytes > 0 || this.#handle.fd < 0 || this.#isInline(bytes)) {
+    // A synchronous write would not cover the unsynced bytes of earlier writes.
+    if (this.#writtenBytes > 0 || this.#handle.fd < 0) {
       await this.write(chunks, position);
       await this.sync();
       return;
@@ -245,7 +244,8 @@ class NodeFile implements DiskFile {
       this.#hooks.requireAccess();
       const synced = (this.#synced ??= this.#watch(await this.#reopen()));
       const fromMs = performance.now();
-      await writeFully(synced, chunks, position);
+      const isDone = this.#isInline(bytes) && writevSync(synced.fd, chunks, position) === bytes;
+      if (!isDone) await writeFully(synced, chunks, position);
       this.#reportSync(bytes, performance.now() - fromMs);
     } catch (error) {
       throw asDiskError(error, 'write', this.#path);

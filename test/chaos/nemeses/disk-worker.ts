@@ -64,24 +64,35 @@ function slowMs(): number {
 
 const lengthOf = (chunks: Chunks): number => chunks.reduce((sum, { byteLength }) => sum + byteLength, 0);
 
+/** The files that were opened for synchronous writes, by their descriptors. Writes through these need no sync. */
+const synchronous = new Map<number, FileHandle>();
+/** A closed handle no longer has its descriptor. */
+const isSynchronous = (fd: number): boolean => synchronous.get(fd)?.fd === fd;
+
+/** The real call blocks the thread as well. */
+function blockIfSlow(): void {
+  const ms = slowMs();
+  if (ms > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 fs.writevSync = (fd, chunks, position) => {
-  keep(fd, position ?? 0, lengthOf(chunks));
-  return writevSync(fd, chunks, position);
+  const number = keep(fd, position ?? 0, lengthOf(chunks));
+  if (!isSynchronous(fd)) return writevSync(fd, chunks, position);
+  blockIfSlow();
+  const written = writevSync(fd, chunks, position);
+  synced(fileOf(fd).file, number);
+  return written;
 };
 fs.fdatasyncSync = (fd) => {
   const through = writes;
-  const ms = slowMs();
-  // The real call blocks the thread as well.
-  if (ms > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  blockIfSlow();
   fdatasyncSync(fd);
   synced(fileOf(fd).file, through);
 };
-/** Files that were opened for synchronous writes. Writes through these handles need no sync. */
-const synchronous = new WeakSet<FileHandle>();
 const { open } = fs.promises;
 fs.promises.open = async (path, flags, mode) => {
   const handle = await open(path, flags, mode);
-  if (typeof flags === 'number' && (flags & fs.constants.O_DSYNC) !== 0) synchronous.add(handle);
+  if (typeof flags === 'number' && (flags & fs.constants.O_DSYNC) !== 0) synchronous.set(handle.fd, handle);
   return handle;
 };
 syncBuiltinESMExports();
@@ -92,7 +103,7 @@ await some.close();
 const { writev, truncate, datasync } = handles;
 handles.writev = async function (this: FileHandle, chunks: Chunks, position?: number) {
   const number = keep(this.fd, position ?? 0, lengthOf(chunks));
-  if (!synchronous.has(this)) return writev.call(this, chunks, position) as never;
+  if (!isSynchronous(this.fd)) return writev.call(this, chunks, position) as never;
   const { file } = fileOf(this.fd);
   await delay(slowMs());
   const result = await writev.call(this, chunks, position);
