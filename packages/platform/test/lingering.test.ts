@@ -25,6 +25,7 @@ class EndedSessions implements BrokerPort {
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
   readonly branches = null;
+  readonly isAtMaster = false;
   readonly findTemporary = (): undefined => undefined;
   readonly hasFeature = (): boolean => false;
   attach(): void {}

@@ -92,6 +92,7 @@ export class FuzzBroker implements BrokerPort {
   readonly scheduleDigestOf = (): null => null;
   readonly branches = null;
   hasFeature = (): boolean => true;
+  readonly isAtMaster = false;
   readonly findTemporary = (): undefined => undefined;
 
   constructor(random: SimRandom) {

@@ -146,6 +146,19 @@ t.test('frames without a pause take effect in order, and a new destination has a
   t.match(client.error, /still has a subscription/);
 });
 
+t.test("at the master too, a SEND follows its client's unanswered claim or deletion", async (t) => {
+  const run = await ScriptedCluster.start();
+  const client = await run.connect(run.nodes[0]);
+  client.send('SEND', claim());
+  client.send('SEND', { destination: name, receipt: 'claimed' });
+  await run.until('an answer', () => client.error !== undefined || client.hasReceipt('claimed'));
+  t.equal(client.error, undefined);
+  client.send('SEND', deletion());
+  client.send('SEND', { destination: name, receipt: 'deleted' });
+  await run.until('an answer', () => client.error !== undefined || client.hasReceipt('deleted'));
+  t.match(client.error, /does not exist/);
+});
+
 t.test('a client that leaves right after its DISCONNECT leaves nothing behind', async (t) => {
   const run = await ScriptedCluster.start();
   const client = await holder(run, run.nodes[1]);

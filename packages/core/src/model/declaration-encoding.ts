@@ -143,7 +143,7 @@ export function streamKey(queue: string): string {
 
 /** `chosen`: the chosen name, in its virtual host. The login is part of the key, so no user can take another's names. */
 export function temporaryKey(login: string, chosen: string): string {
-  return temporaryPrefix + encodeURIComponent(decodeText(encodeText(login))) + chosen;
+  return temporaryPrefix + encodeURIComponent(login.replace(/\p{Surrogate}/gu, '\ufffd')) + chosen;
 }
 
 /** True for the key of a declaration that does not define its queue. Such a key is not a destination. */

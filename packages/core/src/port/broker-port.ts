@@ -135,6 +135,8 @@ export interface BrokerPort {
   scheduleDigestOf(destination: string, name: string): string | null;
   /** See `Replica.findTemporary`. */
   findTemporary(destination: string, login: string): { readonly queue: string; readonly owner: string } | undefined;
+  /** Whether this node is the master and serves, so that the request `catchUp` would bring it no new declaration. */
+  readonly isAtMaster: boolean;
   /** The branches of two-phase commit, as far as this node has applied them. Null: the feature level has none. */
   readonly branches: BranchReader | null;
   /** Whether all members have the feature. */

@@ -41,7 +41,8 @@ export function escapeNamePart(text: string): string {
 export function unescapeNamePart(escaped: string): string {
   if (!escaped.includes('_')) return escaped;
   return escaped.replace(/(?:_[0-9a-f]{2})+/g, (run) =>
-    decodeText(Uint8Array.from(run.slice(1).split('_'), (hex) => Number.parseInt(hex, 16))),
+    // The usual run is one colon of a JMS client's id.
+    run === '_3a' ? ':' : decodeText(Uint8Array.from(run.slice(1).split('_'), (hex) => Number.parseInt(hex, 16))),
   );
 }
 

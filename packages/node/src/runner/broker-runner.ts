@@ -237,6 +237,10 @@ export class BrokerRunner implements BrokerPort {
     this.#broker.replica.findTemporary(destination, login);
   readonly hasFeature = (feature: Feature): boolean => this.#broker.edge.hasFeature(feature);
 
+  get isAtMaster(): boolean {
+    return this.#masterConnection.isHere && this.#broker.edge.isAccepted;
+  }
+
   get branches(): BrokerPort['branches'] {
     return this.hasFeature('preparedBranches') ? this.#broker.replica.branches : null;
   }

@@ -61,7 +61,7 @@ export class PendingBrokerRequests {
 
   /** Whether all requests before this one have been answered, and this one has not. */
   isOldest(token: number): boolean {
-    return token === this.#dropped + this.#firstUnanswered + 1;
+    return token === this.answeredThrough + 1;
   }
 
   isUnanswered(token: number): boolean {
@@ -73,9 +73,14 @@ export class PendingBrokerRequests {
     return this.#requests[this.#requests.length - 1]?.canWait ?? false;
   }
 
+  /** All requests up to this token have been answered. */
+  get answeredThrough(): number {
+    return this.#dropped + this.#firstUnanswered;
+  }
+
   /** Whether a request of `markRerouting`, or an earlier one, is unanswered. */
   get isRerouting(): boolean {
-    return this.#reroutingToken > this.#dropped + this.#firstUnanswered;
+    return this.#reroutingToken > this.answeredThrough;
   }
 
   /**

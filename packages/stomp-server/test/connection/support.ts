@@ -50,6 +50,7 @@ export class ScriptedBroker implements BrokerPort {
   readonly scheduleDigestOf = (): null => null;
   readonly branches = null;
   hasFeature = (): boolean => true;
+  readonly isAtMaster = false;
   readonly findTemporary = (): undefined => undefined;
 
   policyOf(): typeof defaultPolicy {

@@ -142,6 +142,7 @@ export class SessionBench {
   scheduleDigestOf = (): null => null;
   readonly branches = null;
   hasFeature = (): boolean => true;
+  isAtMaster = false;
   findTemporary = (): undefined => undefined;
   readonly sendStatusOf = (): null => null;
 

@@ -37,7 +37,7 @@ interface NameSources {
 /**
  * The named temporary destinations as one session sees them (ADR 0067). It translates chosen names into full names, and
  * claims and deletes them. The broker closes a session that loses a name, so what the session holds is known here. For
- * any other name, the node first catches up with the master: the name may have been created, deleted or created anew
+ * any other name, a slave first catches up with the master: the name may have been created, deleted or created anew
  * at another node.
  */
 export class ChosenNames {
@@ -45,6 +45,8 @@ export class ChosenNames {
   readonly #options: NameSources;
   /** The full names by the chosen names that the client has claimed. Null: it has not been looked up yet. */
   readonly #claimed = new Map<string, string | null>();
+  /** The token of the session's latest claim or deletion. */
+  #lastChange = 0;
 
   constructor(context: HoldingSession, options: NameSources) {
     this.#context = context;
@@ -154,8 +156,10 @@ export class ChosenNames {
 
   /** Returns the full name; null: the user has no such destination. */
   #find(command: string, chosen: string): string | null | FrameError {
-    const { broker, catchUp, temporary, temporaryOwner } = this.#context;
-    const known = this.#claimed.get(chosen) ?? this.refuseUse(command, chosen) ?? catchUp.require();
+    const { broker, catchUp, temporary, temporaryOwner, unanswered } = this.#context;
+    const isCurrent = broker.isAtMaster && this.#lastChange <= unanswered.answeredThrough;
+    const known =
+      this.#claimed.get(chosen) ?? this.refuseUse(command, chosen) ?? (isCurrent ? null : catchUp.require());
     if (known !== null) return known;
     const found = broker.findTemporary(chosen, this.login);
     if (found?.owner === temporaryOwner && this.#claimed.has(chosen)) {
@@ -184,7 +188,8 @@ export class ChosenNames {
   }
 
   #addRequest(chosen: string, receipt: string | undefined): number {
-    return this.#context.unanswered.add('SEND', chosen, receipt, 0);
+    this.#lastChange = this.#context.unanswered.add('SEND', chosen, receipt, 0);
+    return this.#lastChange;
   }
 
   #forget(chosen: string): void {

@@ -20,6 +20,7 @@ export type SessionBroker = Pick<
   | 'isStream'
   | 'scheduleDigestOf'
   | 'findTemporary'
+  | 'isAtMaster'
   | 'branches'
   | 'hasFeature'
   | 'policyOf'
@@ -44,6 +45,10 @@ export class HostBroker implements SessionBroker {
 
   get appliedPosition(): number {
     return this.#broker.appliedPosition;
+  }
+
+  get isAtMaster(): boolean {
+    return this.#broker.isAtMaster;
   }
 
   get branches(): BrokerPort['branches'] {
