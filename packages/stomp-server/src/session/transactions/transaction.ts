@@ -1,6 +1,7 @@
 import { splitComposite } from '@lockstep/core';
 import { BudgetShare, frameObjectBytes, isKeepable, plainName, quoteForError } from '@lockstep/kernel';
 import type { InputBudget } from '@lockstep/kernel';
+import { EMPTY } from '../../codec/bytes.ts';
 import { FrameError } from '../frame-error.ts';
 import type { DeclarationsOutcome, MessageTotals, NewMessage, SendPlan, Settlement } from '@lockstep/core';
 import type { StompLimits } from '../limits.ts';
@@ -13,6 +14,10 @@ type SettlementGroup = SettlementAction & { readonly subscription: number; reado
 
 /** Stands for the id of a transaction whose COMMIT has no answer yet. No header can contain it. */
 export const committing = '\0';
+
+const blockBytesMax = 64 * 1024;
+/** Longer bytes get memory of their own, so that little of a block stays unused. */
+const sharedBytesMax = blockBytesMax / 8;
 
 /** An open transaction: the messages that COMMIT sends, and the acknowledgements that ABORT reverts. */
 export class Transaction {
@@ -41,6 +46,9 @@ export class Transaction {
    * if the client lacks `on-refusal:continue`, so that any refusal ends its session.
    */
   declarations: DeclarationsOutcome | null = null;
+  /** The memory that takes the next copies, and how much of it is used. */
+  #block: Uint8Array = EMPTY;
+  #blockUsed = 0;
   #hasVoidSettlement = false;
   readonly #settled: { readonly action: SettlementAction; readonly held: readonly UnacknowledgedMessage[] }[] = [];
 
@@ -54,10 +62,28 @@ export class Transaction {
     const { destination } = plan;
     if (this.plans[this.plans.length - 1] !== plan) this.plans.push(plan);
     const { envelope, headerBlock, body, attributes } = message;
-    const kept = isKeepable(body) ? body : new Uint8Array(body);
-    const copy = { envelope, headerBlock: new Uint8Array(headerBlock), body: kept, attributes };
+    const copy = {
+      envelope,
+      headerBlock: this.#copy(headerBlock),
+      body: isKeepable(body) ? body : this.#copy(body),
+      attributes,
+    };
     this.sends.push({ destination, message: copy });
     this.bytes += headerBlock.length + body.length;
+  }
+
+  /**
+   * Memory of its own for each message would cost more than the copy. The blocks grow with the transaction, so the
+   * unused memory is small beside what is charged.
+   */
+  #copy(bytes: Uint8Array): Uint8Array {
+    if (bytes.length > sharedBytesMax) return new Uint8Array(bytes);
+    if (this.#blockUsed + bytes.length > this.#block.length) {
+      this.#block = Buffer.allocUnsafeSlow(Math.max(bytes.length, Math.min(this.bytes >> 1, blockBytesMax)));
+      this.#blockUsed = 0;
+    }
+    this.#block.set(bytes, this.#blockUsed);
+    return this.#block.subarray(this.#blockUsed, (this.#blockUsed += bytes.length));
   }
 
   addSettled(action: SettlementAction, held: readonly UnacknowledgedMessage[]): void {
