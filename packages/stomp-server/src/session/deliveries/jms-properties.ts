@@ -2,11 +2,13 @@
 import { readNumber } from '@lockstep/core';
 import type { Message } from '@lockstep/core';
 
+import { asBuffer } from '../../codec/bytes.ts';
 import { versionOf } from '../../codec/envelope.ts';
 import { HeaderSearch } from '../../codec/index.ts';
 
 export type JmsValue = string | number | bigint | boolean | null;
 
+const PREFIX = Buffer.from('jms.');
 const TYPES = new HeaderSearch('jms-types');
 
 /** Stored headers that are fields of a JMS message, and not its properties. */
@@ -16,16 +18,20 @@ export function headerOf({ headerBlock, envelope }: Message, search: HeaderSearc
   return search.valueIn(headerBlock, versionOf(envelope));
 }
 
+/** What is known of all properties of the message that was read last. A selector reads several of them in a row. */
+let last: { readonly block: Uint8Array; readonly hasPrefixed: boolean; types?: string } | null = null;
+
 /** Returns a function that reads one of the sender's properties, with its declared type. */
 export function jmsPropertyReader(name: string): (message: Message) => JmsValue {
   const prefixed = new HeaderSearch(`jms.${name}`);
   const plain = fieldHeaders.has(name) ? null : new HeaderSearch(name);
   const entry = `,${name.replace(/[%,=]/g, encodeURIComponent)}=`;
   return (message) => {
-    const text = headerOf(message, prefixed) ?? (plain && headerOf(message, plain));
-    const types = text === null ? null : headerOf(message, TYPES);
-    if (text === null || types === null) return text;
-    const list = `,${types},`;
+    const block = message.headerBlock;
+    if (last?.block !== block) last = { block, hasPrefixed: asBuffer(block).includes(PREFIX) };
+    const text = (last.hasPrefixed ? headerOf(message, prefixed) : null) ?? (plain && headerOf(message, plain));
+    if (text === null) return null;
+    const list = (last.types ??= `,${headerOf(message, TYPES) ?? ''},`);
     const at = list.indexOf(entry);
     return at === -1 ? text : withType(text, list.slice(at + entry.length, list.indexOf(',', at + 1)));
   };
