@@ -38,6 +38,14 @@ export function extendFront(bytes: Uint8Array, count: number): Uint8Array {
   return new Uint8Array(bytes.buffer, start, count + bytes.length);
 }
 
+/**
+ * For a body that has arrived behind the fields of another protocol: makes those fields headroom too, if the memory has
+ * any. The caller has decoded them, and no view of them is left.
+ */
+export function reclaimFront(body: Uint8Array): void {
+  if (body.length >= headroomBodyBytesMin && isKeepable(body)) starts.set(body.buffer, body.byteOffset);
+}
+
 /** Whether the bytes can be kept without a copy: they never change, and their memory holds little else. */
 export function isKeepable(bytes: Uint8Array): boolean {
   return starts.has(bytes.buffer) && bytes.length * 8 >= bytes.buffer.byteLength * 7;

@@ -23,7 +23,7 @@ export function refuseOversizedHeaders(headers: StompHeaders, limits: StompLimit
   if (headers.length + reserved.headers > limits.headers) return refuse(`${limits.headers} headers (limits.headers)`);
   const bytesMax = limits.headerBytes - reserved.bytes;
   let units = 0;
-  for (const [name, value] of headers) units += name.length + value.length + 2;
+  for (const header of headers) units += header[0].length + header[1].length + 2;
   if (units * bytesPerUnitMax <= bytesMax) return null;
   let bytes = 0;
   for (const [name, value] of headers) bytes += Buffer.byteLength(escapeText(name + value, '1.1', false)) + 2;

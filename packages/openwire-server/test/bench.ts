@@ -50,12 +50,14 @@ export class TranslationBench {
   /** What the client has been sent. */
   output: Buffer = Buffer.alloc(0);
   readonly transport = { isPaused: false, isEnded: false, isRead: true, sentBytes: 0, writtenBytes: 0 };
+  /** Each chunk of `output`, as the transport has got it. */
+  readonly chunks: Uint8Array[] = [];
+  /** The frames of the latest `frames`, which `answer` can name. */
+  latest: Frame[] = [];
   hasInputEnded = false;
   readonly #world = new SimWorld(1);
   readonly #parser = new FrameParser({ headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: Infinity });
   #handlers!: ConnectionHandlers;
-  /** The frames of the latest `frames`, which `answer` can name. */
-  #latest: Frame[] = [];
 
   constructor(options: BenchOptions = {}) {
     const { clock } = this.#world.host('node').start();
@@ -86,7 +88,8 @@ export class TranslationBench {
 
   startSession(): void {
     this.connection.start({
-      data: (chunk) => void this.#parser.feed(chunk),
+      data() {},
+      frames: (frames) => this.#parser.add(frames),
       drain() {},
       end: () => {
         this.hasInputEnded = true;
@@ -120,6 +123,7 @@ export class TranslationBench {
       start: (handlers) => void (this.#handlers = handlers),
       write: (chunk) => {
         this.output = Buffer.concat([this.output, chunk]);
+        this.chunks.push(chunk);
         transport.writtenBytes += chunk.length;
         if (transport.isRead) transport.sentBytes = transport.writtenBytes;
         return true;
@@ -158,7 +162,7 @@ export class TranslationBench {
    * Answers the last of the latest frames that has asked for a receipt: with a RECEIPT, or with an ERROR of that code.
    */
   answer(code?: string, refused: 'temporary' | 'permanent' | null = 'permanent'): void {
-    const receipt = this.#latest.findLast((frame) => frame.header('receipt') !== undefined)!.header('receipt')!;
+    const receipt = this.latest.findLast((frame) => frame.header('receipt') !== undefined)!.header('receipt')!;
     if (code === undefined) return this.session('RECEIPT', { 'receipt-id': receipt });
     this.session('ERROR', { 'receipt-id': receipt, 'error-code': code, ...(refused && { refused }) }, code);
   }
@@ -174,7 +178,7 @@ export class TranslationBench {
     await this.pass(1);
     const frames: Frame[] = [];
     for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) frames.push(frame);
-    if (frames.length > 0) this.#latest = frames;
+    if (frames.length > 0) this.latest = frames;
     return frames.map((frame) => [frame.command, ...names.flatMap((name) => frame.header(name) ?? [])].join(' '));
   }
 

@@ -26,7 +26,7 @@ function valueOf(type: FieldType): fc.Arbitrary<unknown> {
   if (type === 'int') return fc.integer();
   if (type === 'long') return fc.maxSafeInteger();
   if (type === 'magic') return fc.constant(Buffer.from('ActiveMQ'));
-  if (type === 'string') return fc.option(anyText);
+  if (type === 'string' || type === 'name') return fc.option(anyText);
   if (type === 'bytes') return fc.option(anyBytes);
   if (type === 'exception') return fc.option(fc.record({ message: fc.option(anyText) }, { noNullPrototype: true }));
   if (type === 'list') return fc.option(fc.array(fc.option(anyId()), { maxLength: 2 }));
@@ -128,4 +128,15 @@ t.test('the class that a client names in an exception is dropped', async (t) => 
   const ack = wireBytesOf({ kind: 'MessageAck', poisonCause: { className: 'org.example.Gadget', message: 'failed' } });
   const decoded = decodeStructure(ack.subarray(4));
   t.strictSame(decoded.kind === 'MessageAck' && decoded.poisonCause, { message: 'failed' });
+});
+
+t.test('names that end alike are told apart', async (t) => {
+  const names = fc.array(fc.tuple(anyText, fc.constantFrom('', '-1700000000000-1:1')).map((parts) => parts.join('')));
+  const property = fc.property(names, (list) => {
+    for (const value of ['a', 'b', 'é', ...list].flatMap((name) => [name, `${name}-1700000000000-1:1`])) {
+      const id = { kind: 'ConnectionId', value } as const;
+      requireSame(decodeStructure(wireBytesOf(id).subarray(4)), id);
+    }
+  });
+  t.doesNotThrow(() => fc.assert(property));
 });

@@ -1,9 +1,20 @@
+import { headroomOf } from '@lockstep/kernel';
+import { FrameWriter } from '@lockstep/stomp-server/codec';
+import type { Frame } from '@lockstep/stomp-server/codec';
 import t from 'tap';
 
 import { decodePrimitiveMap } from '../src/codec/primitive-map.ts';
 import { startsLikeOpenWire } from '../src/index.ts';
 import { clientGreeting, clientLogin, TranslationBench } from './bench.ts';
-import { clientConnectionId, firstProducer, javaContentOf, jmsMessage, wireBytesOf } from './commands.ts';
+import {
+  clientConnectionId,
+  firstConsumer,
+  firstProducer,
+  javaContentOf,
+  jmsMessage,
+  ordersQueue,
+  wireBytesOf,
+} from './commands.ts';
 import type { Structure } from '../src/codec/layouts.ts';
 
 const waits = { commandId: 5, responseRequired: true };
@@ -213,4 +224,28 @@ t.test('a client that stays after its logout gets a new session, also before it 
     bench.session('CONNECTED');
     t.same([bench.answers().filter((one) => one === 'Response').length, bench.transport.isEnded], [2, false]);
   }
+});
+
+t.test('a large body is not copied between the frame that has it and the socket or the log', async (t) => {
+  const bench = await TranslationBench.loggedIn();
+  const text = 'x'.repeat(100_000);
+  const wire = wireBytesOf(jmsMessage({ content: javaContentOf(text) }));
+  for (let at = 0; at < wire.length; at += 30_000) bench.bytes(wire.subarray(at, at + 30_000));
+  t.same(await bench.frames(), ['SEND']);
+  const [{ body, headerBlock }] = bench.latest as [Frame];
+  t.equal(Buffer.from(body).toString(), text);
+  t.ok(headroomOf(body) > headerBlock.length + 512, 'the log can write its fields before the body');
+
+  bench.client({ kind: 'ConsumerInfo', consumerId: firstConsumer, destination: ordersQueue, prefetch: 10 });
+  const writer = new FrameWriter();
+  for (const id of ['7', '8']) {
+    writer.begin('MESSAGE');
+    writer.header('message-id', id);
+    writer.header('subscription', '1');
+    writer.end(body);
+  }
+  for (const chunk of writer.take()) bench.connection.write(chunk);
+  t.equal(bench.chunks.filter(({ buffer }) => buffer === body.buffer).length, 2);
+  const contents = bench.commands().map((command) => command.kind === 'MessageDispatch' && command.message!.content);
+  t.same(contents, [javaContentOf(text), javaContentOf(text)]);
 });

@@ -232,3 +232,23 @@ t.test('numbers are written as Java prints them', async (t) => {
   t.same(doubles, ['5.0', '-0.0', '0.001', '1.0E-4', '1.0E7', '1.5E300', 'NaN']);
   t.equal(formatPrimitive({ type: 'float', value: Math.fround(0.1) }), '0.1');
 });
+
+t.test('messages whose headers differ only in one name, or in their order, get their own properties', async (t) => {
+  const names = fc.array(fc.constantFrom('a', 'b', 'ä', 'a:', 'type'), { maxLength: 3 });
+  const property = fc.property(fc.array(names, { maxLength: 20 }), (messages) => {
+    for (const list of messages) {
+      const { properties, type } = received(list.map((name, i) => [name, `${i}:ä`]));
+      const decoded: PrimitiveMap = properties === null ? new Map() : decodePrimitiveMap(properties);
+      const valueOf = (name: string): unknown => (name === 'type' ? type : decoded.get(name)?.value);
+      requireSame(
+        list.map(valueOf),
+        list.map((name) => `${list.indexOf(name)}:ä`),
+      );
+      requireSame(
+        [...decoded.keys()],
+        [...new Set(list)].filter((name) => name !== 'type'),
+      );
+    }
+  });
+  t.doesNotThrow(() => fc.assert(property));
+});

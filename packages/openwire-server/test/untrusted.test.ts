@@ -3,7 +3,7 @@ import { deflateSync } from 'node:zlib';
 
 import t from 'tap';
 
-import { readJmsProperties } from '../src/messages/jms-properties.ts';
+import { listProperties } from '../src/messages/jms-properties.ts';
 import { TranslationBench } from './bench.ts';
 import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
 
@@ -39,5 +39,5 @@ t.test('an escaped header does not become a property that the broker obeys', asy
     ['jms.AMQ_SCHEDULED_CRON', '* * * * *'],
     ['jms.priority', 'high'],
   ]);
-  t.same([...readJmsProperties(headers).keys()], ['priority']);
+  t.same(listProperties(headers), [{ name: 'priority', header: 'jms.priority' }]);
 });

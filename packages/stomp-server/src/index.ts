@@ -33,3 +33,4 @@ export type { StompLimits } from './session/limits.ts';
 export { RestrictedUsers } from './restricted/restricted-users.ts';
 export { branchHeaders } from './session/transactions/branch-handler.ts';
 export type { BranchStep, OwnedBranches } from './session/transactions/branch-handler.ts';
+export type { SessionHandlers } from './connection/stomp-connection-options.ts';

@@ -59,7 +59,11 @@ const plainFields: Readonly<Partial<Record<FieldType, FieldSource>>> = {
   long: { read: 'data.long()', write: 'data.long(value ?? 0);' },
   magic: { read: 'data.bytes(8)', write: 'data.bytes(value);' },
   string: nullable('data.shortText()', 'data.shortText(value);'),
-  bytes: nullable('data.bytes(data.int())', 'data.int(value.length); data.bytes(value);'),
+  name: nullable('data.name()', 'data.shortText(value);'),
+  bytes: nullable(
+    'data.bytes(data.int())',
+    'if (typeof value === "function") data.counted(value); else { data.int(value.length); data.bytes(value); }',
+  ),
   exception: nullable('nested.exception()', 'nested.exception(data, value);'),
   list: nullable('nested.list()', 'nested.list(data, value);'),
 };

@@ -7,6 +7,9 @@ export class MalformedData extends Error {
 
 /** Up to this length, a loop finds ASCII text faster than a native call. */
 const loopedTextMax = 128;
+/** Short ASCII names that have been read, by a hash of their last bytes, in which the ids of connections differ. */
+const knownNames = Array.from({ length: 1024 }, () => '');
+const hashedBytes = 12;
 
 /**
  * Reads the big-endian values of Java's `DataOutput`. No method reads beyond the end, or allocates memory for a length
@@ -33,25 +36,27 @@ export class DataReader {
   }
 
   byte(): number {
-    return this.#bytes.readInt8(this.#advance(1));
+    return (this.#bytes[this.#advance(1)]! << 24) >> 24;
   }
 
   short(): number {
-    return this.#bytes.readInt16BE(this.#advance(2));
+    return (this.unsignedShort() << 16) >> 16;
   }
 
   unsignedShort(): number {
-    return this.#bytes.readUInt16BE(this.#advance(2));
+    const at = this.#advance(2);
+    return (this.#bytes[at]! << 8) | this.#bytes[at + 1]!;
   }
 
   int(): number {
-    return this.#bytes.readInt32BE(this.#advance(4));
+    const bytes = this.#bytes;
+    const at = this.#advance(4);
+    return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
 
   /** For times and counters. A value beyond 2⁵³ is rounded. */
   long(): number {
-    const at = this.#advance(8);
-    return this.#bytes.readInt32BE(at) * 2 ** 32 + this.#bytes.readUInt32BE(at + 4);
+    return this.int() * 2 ** 32 + (this.int() >>> 0);
   }
 
   exactLong(): bigint {
@@ -89,12 +94,36 @@ export class DataReader {
     return this.text(this.unsignedShort());
   }
 
+  /** Like `shortText`, and faster for a text that has been read before. */
+  name(): string {
+    const bytes = this.#bytes;
+    const length = this.unsignedShort();
+    if (length > loopedTextMax || length > this.remaining) return this.text(length);
+    const start = this.#at;
+    let slot = length;
+    for (let i = Math.max(0, length - hashedBytes); i < length; i++)
+      slot = (31 * slot + bytes[start + i]!) & (knownNames.length - 1);
+    const known = knownNames[slot]!;
+    let isKnown = known.length === length;
+    for (let i = 0; isKnown && i < length; i++) isKnown = known.charCodeAt(i) === bytes[start + i];
+    if (isKnown) {
+      this.#at += length;
+      return known;
+    }
+    const text = this.text(length);
+    if (Buffer.byteLength(text) === text.length) knownNames[slot] = text;
+    return text;
+  }
+
   /** Returns the offset of the next `count` bytes, and passes over them. */
   #advance(count: number): number {
     const start = this.#at;
-    if (count < 0 || count > this.remaining)
-      throw new MalformedData(`a value at offset ${start} claims ${count} bytes, but ${this.remaining} are left`);
+    if (count < 0 || count > this.remaining) throw this.#beyondEnd(count);
     this.#at += count;
     return start;
+  }
+
+  #beyondEnd(count: number): MalformedData {
+    return new MalformedData(`a value at offset ${this.#at} claims ${count} bytes, but ${this.remaining} are left`);
   }
 }

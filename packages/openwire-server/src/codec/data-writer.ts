@@ -9,16 +9,21 @@ const expectedBytesMax = 64 * 1024;
 export const shortTextBytesMax = 0xffff;
 /** The greatest number below 2⁶³. */
 const longMax = 2 ** 63 - 1024;
+/** Longer bytes become a chunk of their own instead of being copied. */
+const copiedBytesMax = 16 * 1024;
 const noBytes = Buffer.alloc(0);
 
-/** Writes the big-endian values of Java's `DataInput` into one buffer. It holds no memory after `take`. */
+/** Writes the big-endian values of Java's `DataInput` into one buffer, apart from long bytes. It holds no memory after `take`. */
 export class DataWriter {
   #bytes: Buffer = noBytes;
   #at = 0;
   #expectedBytes = 0;
+  /** The long bytes, each with the offset in `#bytes` before which it belongs; null: there are none. */
+  #inserted: { readonly offset: number; readonly bytes: Uint8Array }[] | null = null;
+  #insertedBytes = 0;
 
   get length(): number {
-    return this.#at;
+    return this.#at + this.#insertedBytes;
   }
 
   boolean(value: boolean): void {
@@ -38,11 +43,18 @@ export class DataWriter {
   }
 
   int(value: number): void {
-    this.replaceInt(this.#advance(4), value);
+    this.#setInt(this.#advance(4), value);
   }
 
-  /** Fills in a length that was not known when its place was written. */
-  replaceInt(offset: number, value: number): void {
+  /** Writes what `write` writes, behind its length in four bytes. */
+  counted<Value>(write: (data: DataWriter, value: Value) => void, value: Value): void {
+    const offset = this.#advance(4);
+    const start = this.length;
+    write(this, value);
+    this.#setInt(offset, this.length - start);
+  }
+
+  #setInt(offset: number, value: number): void {
     const bytes = this.#bytes;
     bytes[offset] = value >> 24;
     bytes[offset + 1] = value >> 16;
@@ -58,6 +70,8 @@ export class DataWriter {
   }
 
   exactLong(value: bigint): void {
+    const rounded = Number(value);
+    if (Number.isSafeInteger(rounded)) return this.long(rounded);
     const at = this.#advance(8);
     this.#bytes.writeBigInt64BE(value, at);
   }
@@ -72,7 +86,13 @@ export class DataWriter {
     this.#bytes.writeDoubleBE(value, at);
   }
 
+  /** The bytes must not change afterwards. */
   bytes(value: Uint8Array): void {
+    if (value.length > copiedBytesMax) {
+      (this.#inserted ??= []).push({ offset: this.#at, bytes: value });
+      this.#insertedBytes += value.length;
+      return;
+    }
     const at = this.#advance(value.length);
     this.#bytes.set(value, at);
   }
@@ -86,12 +106,26 @@ export class DataWriter {
   }
 
   /** Returns all that has been written since the last call. The writer never changes these bytes again. */
-  take(): Buffer {
-    const written = this.#bytes.subarray(0, this.#at);
+  takeChunks(): Uint8Array[] {
+    const chunks: Uint8Array[] = [];
+    let start = 0;
+    for (const { offset, bytes } of this.#inserted ?? []) {
+      if (offset > start) chunks.push(this.#bytes.subarray(start, offset));
+      chunks.push(bytes);
+      start = offset;
+    }
+    if (this.#at > start) chunks.push(this.#bytes.subarray(start, this.#at));
     this.#expectedBytes = Math.min(this.#at, expectedBytesMax);
     this.#bytes = noBytes;
     this.#at = 0;
-    return written;
+    this.#inserted = null;
+    this.#insertedBytes = 0;
+    return chunks;
+  }
+
+  /** Like `takeChunks`, as one buffer. */
+  take(): Buffer {
+    return Buffer.concat(this.takeChunks());
   }
 
   /** Like `shortText`. Returns false, and writes nothing, if a character needs more than one byte, or the text is too long. */
@@ -107,7 +141,8 @@ export class DataWriter {
       }
       bytes[start + 2 + i] = unit;
     }
-    bytes.writeUInt16BE(text.length, start);
+    bytes[start] = text.length >> 8;
+    bytes[start + 1] = text.length;
     return true;
   }
 
@@ -115,14 +150,15 @@ export class DataWriter {
   #advance(count: number): number {
     const start = this.#at;
     this.#at += count;
-    if (this.#at > this.#bytes.length) {
-      // The fields behind a large body must not double its buffer.
-      const larger = allocateKept(
-        Math.max(2 * this.#bytes.length, this.#at + spareBytes, this.#expectedBytes),
-      ) as Buffer;
-      if (start > 0) this.#bytes.copy(larger, 0, 0, start);
-      this.#bytes = larger;
-    }
+    if (this.#at > this.#bytes.length) this.#grow(start);
     return start;
+  }
+
+  #grow(writtenBytes: number): void {
+    // The fields behind a body must not double its buffer.
+    const size = Math.max(2 * this.#bytes.length, this.#at + spareBytes, this.#expectedBytes);
+    const larger = allocateKept(size) as Buffer;
+    if (writtenBytes > 0) this.#bytes.copy(larger, 0, 0, writtenBytes);
+    this.#bytes = larger;
   }
 }

@@ -1,3 +1,5 @@
+import type { DataWriter } from './data-writer.ts';
+
 /*
  * The structures of OpenWire 12, in the "loose" encoding without a cache of values. A client uses another encoding only
  * if the broker offers it.
@@ -10,6 +12,7 @@
  *   int, long            4, 8; big-endian
  *   magic                8
  *   string               a boolean (false: null), a length in two bytes, the text
+ *   name                 the same, for a text that many frames repeat
  *   bytes                a boolean, a length in four bytes, the bytes
  *   exception            a boolean, and two strings: the Java class and the message
  *   a structure's name   a boolean, the structure's code, its fields
@@ -228,17 +231,17 @@ export const layouts = {
   },
 
   // Names and ids
-  Destination: { codes: { queue: 100, topic: 101, tempQueue: 102, tempTopic: 103 }, fields: { name: 'string' } },
+  Destination: { codes: { queue: 100, topic: 101, tempQueue: 102, tempTopic: 103 }, fields: { name: 'name' } },
   MessageId: {
     code: 110,
     fields: { text: 'string', producerId: 'ProducerId', producerSequence: 'long', brokerSequence: 'long' },
   },
   LocalTransactionId: { code: 111, fields: { value: 'long', connectionId: 'ConnectionId' } },
   XaTransactionId: { code: 112, fields: { formatId: 'int', globalId: 'bytes', branchQualifier: 'bytes' } },
-  ConnectionId: { code: 120, fields: { value: 'string' } },
-  SessionId: { code: 121, fields: { connectionId: 'string', value: 'long' } },
-  ConsumerId: { code: 122, fields: { connectionId: 'string', sessionId: 'long', value: 'long' } },
-  ProducerId: { code: 123, fields: { connectionId: 'string', value: 'long', sessionId: 'long' } },
+  ConnectionId: { code: 120, fields: { value: 'name' } },
+  SessionId: { code: 121, fields: { connectionId: 'name', value: 'long' } },
+  ConsumerId: { code: 122, fields: { connectionId: 'name', sessionId: 'long', value: 'long' } },
+  ProducerId: { code: 123, fields: { connectionId: 'name', value: 'long', sessionId: 'long' } },
   BrokerId: { code: 124, fields: { value: 'string' } },
 } as const;
 
@@ -284,6 +287,7 @@ interface PlainFieldValues {
   readonly long: number;
   readonly magic: Buffer;
   readonly string: string | null;
+  readonly name: string | null;
   readonly bytes: Buffer | null;
   readonly exception: WireException | null;
   readonly list: readonly (AnyStructure | null)[] | null;
@@ -314,11 +318,16 @@ export type Structure<Kind extends StructureKind> = Identity<Kind> &
 
 export type AnyStructure = { [Kind in StructureKind]: Structure<Kind> }[StructureKind];
 
+/** A function writes the bytes in their place, which saves a copy. */
+export type DraftBytes = Buffer | ((data: DataWriter) => void);
+
 type DraftValue<Type> = Type extends StructureKind
   ? Draft<Type> | null
   : Type extends 'any'
     ? AnyDraft | null
-    : FieldValue<Type>;
+    : Type extends 'bytes'
+      ? DraftBytes | null
+      : FieldValue<Type>;
 
 /** A structure to encode. A field that is left out is written as null, 0 or false. */
 export type Draft<Kind extends StructureKind> = Identity<Kind> &

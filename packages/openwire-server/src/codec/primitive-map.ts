@@ -42,7 +42,7 @@ export type PrimitiveMap = Map<string, Primitive>;
 export function decodePrimitiveMap(bytes: Buffer): PrimitiveMap {
   const data = new DataReader(bytes);
   const map: PrimitiveMap = new Map();
-  for (let left = data.int(); left > 0; left--) map.set(data.shortText(), readPrimitive(data, 1));
+  for (let left = data.int(); left > 0; left--) map.set(data.name(), readPrimitive(data, 1));
   return map;
 }
 
@@ -109,12 +109,16 @@ function readNested(data: DataReader, type: 'map' | 'list', depth: number): Buff
 
 export function encodePrimitiveMap(map: ReadonlyMap<string, Primitive>): Buffer {
   const data = new DataWriter();
+  writePrimitiveMap(data, map);
+  return data.take();
+}
+
+export function writePrimitiveMap(data: DataWriter, map: ReadonlyMap<string, Primitive>): void {
   data.int(map.size);
   for (const [name, primitive] of map) {
     data.shortText(name);
     writePrimitive(data, primitive);
   }
-  return data.take();
 }
 
 /** The client writes these strings in Java's variant of UTF-8, but reads them as standard UTF-8. */

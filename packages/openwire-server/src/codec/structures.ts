@@ -11,7 +11,7 @@ import type { AnyDraft, AnyStructure, CommandHead, Structure, StructureKind, Wir
  */
 const structuresMax = 128;
 
-const layoutsByCode = new Map(compiledLayouts.map((layout) => [layout.code, layout]));
+const layoutsByCode = Array.from({ length: 256 }, (_, code) => compiledLayouts.find((layout) => layout.code === code));
 const layoutsByName = new Map(compiledLayouts.map((layout) => [layout.variant ?? layout.kind, layout]));
 const readMessageStart = compileReader('Message', undefined, 'transactionId');
 
@@ -24,9 +24,9 @@ class StructureReader implements NestedReader {
   }
 
   structure(expected: StructureKind | 'any'): AnyStructure {
-    const code = this.#data.byte();
-    const layout = layoutsByCode.get(code);
-    if (layout === undefined) throw new MalformedData(`the type ${code & 0xff} is unknown`);
+    const code = this.#data.byte() & 0xff;
+    const layout = layoutsByCode[code];
+    if (layout === undefined) throw new MalformedData(`the type ${code} is unknown`);
     if (expected !== 'any' && expected !== layout.kind)
       throw new MalformedData(`a ${layout.kind} stands in the place of a ${expected}`);
     this.#countStructures(1);
@@ -72,7 +72,7 @@ export type MessageStart = Pick<Structure<'Message'>, keyof CommandHead | 'produ
  */
 export function decodeMessageStart(start: Buffer): MessageStart | null {
   const data = new DataReader(start);
-  if (layoutsByCode.get(data.byte())?.kind !== 'Message') return null;
+  if (layoutsByCode[data.byte() & 0xff]?.kind !== 'Message') return null;
   return readMessageStart(data, new StructureReader(data)) as MessageStart;
 }
 
@@ -88,10 +88,11 @@ export function decodeCommandHead(frame: Buffer): CommandHead {
 
 /** Appends a frame with its length. */
 export function encodeStructure(data: DataWriter, structure: AnyDraft): void {
-  const start = data.length;
-  data.int(0);
+  data.counted(writeStructure, structure);
+}
+
+function writeStructure(data: DataWriter, structure: AnyDraft): void {
   structureWriter.structure(data, structure);
-  data.replaceInt(start, data.length - start - 4);
 }
 
 const structureWriter: NestedWriter = {

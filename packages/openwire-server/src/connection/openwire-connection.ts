@@ -1,6 +1,7 @@
 import { BudgetShare, formatAddress } from '@lockstep/kernel';
-import type { Address, Connection, ConnectionHandlers, NetworkError } from '@lockstep/kernel';
+import type { Address, Connection, NetworkError } from '@lockstep/kernel';
 import { FrameReservation } from '@lockstep/stomp-server';
+import type { SessionHandlers } from '@lockstep/stomp-server';
 import { encodeFrame, FrameParser } from '@lockstep/stomp-server/codec';
 
 import { MalformedData } from '../codec/data-reader.ts';
@@ -17,15 +18,15 @@ const batchBytes = 64 * 1024;
 const sliceMs = 10;
 /** The session's frames are as large as the messages that the broker has accepted. */
 const noLimits = { headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: Infinity };
-const noSession: ConnectionHandlers = { data() {}, drain() {}, end() {}, close() {} };
+const noSession: SessionHandlers = { data() {}, frames() {}, drain() {}, end() {}, close() {} };
 
 /**
  * Makes the connection of a JMS client look like that of a STOMP client. A `StompConnection` takes it like any other,
  * and so has all checks, limits and flow control. This class moves the bytes and passes on the back-pressure in both
  * directions; `OpenWireTranslator` knows what the bytes mean.
  *
- *   transport --> FrameSplitter --> translator --> handlers.data --> StompConnection
- *   transport <--  WireOutput   <-- translator <--  FrameParser  <-- write
+ *   transport --> FrameSplitter --> translator --> handlers.frames --> StompConnection
+ *   transport <--  WireOutput   <-- translator <--   FrameParser   <-- write
  *
  * No handler is called from inside one of the session's calls. Work that such a call causes is done at the end of the
  * turn.
@@ -46,7 +47,7 @@ export class OpenWireConnection implements Connection {
   readonly #output: WireOutput;
   /** The charge for a large frame that the session has got but may not have read yet. */
   readonly #passedShare: BudgetShare;
-  #handlers: ConnectionHandlers = noSession;
+  #handlers: SessionHandlers = noSession;
   #isStarted = false;
   /** `ended`: no more frames are translated. `reported`: the session has been told so. */
   #input: 'new' | 'open' | 'ended' | 'reported' = 'new';
@@ -99,7 +100,7 @@ export class OpenWireConnection implements Connection {
     return this.#handlers === noSession && this.#outputState !== 'ended';
   }
 
-  start(handlers: ConnectionHandlers): void {
+  start(handlers: SessionHandlers): void {
     this.#handlers = handlers;
     if (this.#isStarted) return this.#beginNextSession();
     this.#isStarted = true;
@@ -135,18 +136,23 @@ export class OpenWireConnection implements Connection {
 
   write(chunk: Uint8Array, taken?: () => void): boolean {
     if (this.#outputState !== 'open') return true;
-    const translator = this.#translator;
-    // The parser keeps the bytes of an incomplete frame, so a chunk that is to be reused must be copied.
-    const hasFrames = this.#parser.feed(taken === undefined ? chunk : Buffer.from(chunk));
+    // The bytes of a frame can be kept until they are sent, so a chunk that is to be reused must be copied.
+    this.#translateOutput(taken === undefined ? chunk : Buffer.from(chunk));
     taken?.();
-    // The session sends a heart-beat to find out whether the client's machine still knows the connection.
-    if (!hasFrames) translator.sendKeepAlive();
-    for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next())
-      translator.handleStompFrame(frame);
     this.#unflushedBytes += chunk.length;
     if (!this.#isCorked) this.#flush();
-    if (translator.stomp.pendingBytes > 0) this.#workAtTurnEnd();
+    if (this.#translator.stomp.pendingBytes > 0) this.#workAtTurnEnd();
     return true;
+  }
+
+  #translateOutput(chunk: Uint8Array): void {
+    const translator = this.#translator;
+    const parser = this.#parser;
+    const large = parser.completeWith(chunk);
+    if (large !== null) return translator.handleStompFrame(large);
+    // The session sends a heart-beat to find out whether the client's machine still knows the connection.
+    if (!parser.feed(chunk)) translator.sendKeepAlive();
+    for (let frame = parser.next(); frame !== null; frame = parser.next()) translator.handleStompFrame(frame);
   }
 
   cork(): void {
@@ -205,7 +211,7 @@ export class OpenWireConnection implements Connection {
     log.warn(`client at the wrong port: ${message}`, { client: formatAddress(this.remote), port: this.local.port });
     // The client has not logged in, so it does not learn the other addresses.
     const headers = [['message', 'This port is for OpenWire. Connect to the port for STOMP.']] as const;
-    if (protocol === 'stomp') this.#output.write(encodeFrame({ command: 'ERROR', headers, version: '1.0' }), 0);
+    if (protocol === 'stomp') this.#output.write([encodeFrame({ command: 'ERROR', headers, version: '1.0' })], 0);
     this.#endInput();
   }
 
@@ -287,10 +293,10 @@ export class OpenWireConnection implements Connection {
   #passFrames(): void {
     const { stomp } = this.#translator;
     if (stomp.pendingBytes === 0 || this.#isPausedBySession || this.#input === 'reported') return;
-    const chunk = stomp.take();
-    this.#handlers.data(chunk);
-    // If the budget is exhausted, the chunk stays uncharged. There is only one, since the session has stopped reading.
-    if (this.#isPausedBySession && chunk.length > 2 * batchBytes) this.#passedShare.resize(chunk.length);
+    const bytes = stomp.pendingBytes;
+    this.#handlers.frames(stomp.take());
+    // If the budget is exhausted, these frames stay uncharged. No more follow, since the session has stopped reading.
+    if (this.#isPausedBySession && bytes > 2 * batchBytes) this.#passedShare.resize(bytes);
   }
 
   #flush(): void {

@@ -64,16 +64,20 @@ export class WireOutput {
   }
 
   /** `stompBytes`: how much of the session's output these bytes stand for; 0: they are the translator's own. */
-  write(bytes: Uint8Array, stompBytes: number): void {
-    this.#wireBytes += bytes.length;
+  write(chunks: readonly Uint8Array[], stompBytes: number): void {
+    let bytes = 0;
+    for (const chunk of chunks) bytes += chunk.length;
+    this.#wireBytes += bytes;
     this.#stompBytes += stompBytes;
     if (stompBytes > 0) this.#marks.push({ wireBytes: this.#wireBytes, stompBytes: this.#stompBytes });
-    else this.#ownBytes += bytes.length;
+    else this.#ownBytes += bytes;
     if (this.#ownBytes >= portionBytes) {
       this.#ownBytes = 0;
       this.#earlierPortionEnd = this.#lastPortionEnd;
       this.#lastPortionEnd = this.#wireBytes;
     }
-    if (bytes.length > 0) this.#transport.write(bytes);
+    if (chunks.length > 1) this.#transport.cork();
+    for (const chunk of chunks) this.#transport.write(chunk);
+    if (chunks.length > 1) this.#transport.uncork();
   }
 }

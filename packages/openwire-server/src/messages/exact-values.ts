@@ -5,6 +5,7 @@
  * `jms-exact` has the true values as a JSON list of pairs.
  */
 import type { StompHeaders } from '../stomp-headers.ts';
+import type { MessageHeaders } from './message-headers.ts';
 
 const exactHeader = 'jms-exact';
 const inexpressible = /[\r\0\p{Surrogate}]/u;
@@ -20,18 +21,18 @@ function substituted(value: string): string {
 }
 
 export function appendExactValues(headers: StompHeaders): void {
-  const exact = headers.filter(([, value]) => !isHeaderText(value));
+  const exact = headers.filter((header) => !isHeaderText(header[1]));
   if (exact.length > 0) headers.push([exactHeader, JSON.stringify(exact)]);
 }
 
 /** Restores only the values that are still as they were sent, so that `jms-exact` cannot set any other. */
-export function restoreExactValues(headers: Map<string, string>): void {
+export function restoreExactValues(headers: MessageHeaders): void {
   const text = headers.get(exactHeader);
   if (text === undefined) return;
   for (const pair of parseList(text)) {
     const [name, value]: unknown[] = Array.isArray(pair) ? pair : [];
     if (typeof name === 'string' && typeof value === 'string' && headers.get(name) === substituted(value))
-      headers.set(name, value);
+      headers.replace(name, value);
   }
 }
 

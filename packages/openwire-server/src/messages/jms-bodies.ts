@@ -19,7 +19,8 @@ import { inflateSync } from 'node:zlib';
 import { DataReader, MalformedData } from '../codec/data-reader.ts';
 import { encodeJavaText, isCommonText, javaTextToUtf8 } from '../codec/java-text.ts';
 import { JmsRefusal } from '../jms-refusal.ts';
-import type { Structure } from '../codec/layouts.ts';
+import type { DataWriter } from '../codec/data-writer.ts';
+import type { Draft, Structure } from '../codec/layouts.ts';
 
 export interface StoredBody {
   readonly bytes: Buffer;
@@ -30,6 +31,8 @@ export interface StoredBody {
 }
 
 export type JmsBody = Pick<Structure<'Message'>, 'variant' | 'content' | 'isCompressed'>;
+
+type DeliveredBody = Required<Pick<Draft<'Message'>, keyof JmsBody>>;
 
 const lengthBytes = 4;
 const noBytes = Buffer.alloc(0);
@@ -107,14 +110,15 @@ function inflate(compressed: Buffer, bytesMax: number): Buffer | null {
 }
 
 /** An unknown `form` is ignored, because any STOMP client can set the header. */
-export function toJmsBody({ bytes, hasContentLength, form, isCompressed = false }: StoredBody): JmsBody {
+export function toJmsBody({ bytes, hasContentLength, form, isCompressed = false }: StoredBody): DeliveredBody {
   const opaque = opaqueVariants.get(form);
   if (opaque !== undefined) return { variant: opaque, content: bytes.length === 0 ? null : bytes, isCompressed };
   if (form === 'none' && bytes.length === 0) return { variant: 'plain', content: null, isCompressed: false };
   if (hasContentLength && form !== 'text') return { variant: 'bytes', content: bytes, isCompressed: false };
   const text = isCommonText(bytes) ? bytes : encodeJavaText(bytes.toString());
-  const content = Buffer.allocUnsafe(lengthBytes + text.length);
-  content.writeInt32BE(text.length);
-  content.set(text, lengthBytes);
+  const content = (data: DataWriter): void => {
+    data.int(text.length);
+    data.bytes(text);
+  };
   return { variant: 'text', content, isCompressed: false };
 }

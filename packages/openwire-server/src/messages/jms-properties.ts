@@ -5,7 +5,7 @@
  * - A property that is named like a header of the protocol is stored as `jms.NAME`. A property `priority` or `receipt`
  *   thus stays the application's own.
  */
-import { decodeEscapes } from '@lockstep/kernel';
+import { BoundedCache, decodeEscapes } from '@lockstep/kernel';
 import { protocolHeaderNames } from '@lockstep/stomp-server';
 
 import { formatPrimitive, parsePrimitive } from './property-values.ts';
@@ -33,32 +33,75 @@ const fieldNames: ReadonlySet<string> = new Set([
   ...['JMSXGroupID', 'JMSXGroupSeq', 'original-destination', 'dead-letter-reason', 'dead-letter-error'],
 ]);
 
-function needsEscape(name: string, properties: PrimitiveMap): boolean {
-  if (name === 'scheduledJobId') return !properties.has('AMQ_SCHEDULER_ACTION');
+/** How a property's name is written. */
+interface WrittenName {
+  readonly header: string;
+  /** In `jms-types`. */
+  readonly listed: string;
+}
+
+const writtenNames = new BoundedCache<WrittenName>();
+
+function needsEscape(name: string): boolean {
   if (obeyedNames.has(name)) return false;
   // Some STOMP libraries trim names, so the broker takes ` user-id` for `user-id`.
   const trimmed = name.trim();
   return trimmed === '' || protocolHeaderNames.has(trimmed) || fieldNames.has(trimmed) || reservedPrefixes.test(name);
 }
 
-export function appendProperties(headers: StompHeaders, properties: PrimitiveMap): void {
-  const types: string[] = [];
-  for (const [name, primitive] of properties) {
-    headers.push([needsEscape(name, properties) ? escapePrefix + name : name, formatPrimitive(primitive)]);
-    if (primitive.type !== 'string') types.push(`${name.replace(/[%,=]/g, encodeURIComponent)}=${primitive.type}`);
-  }
-  if (types.length > 0) headers.push(['jms-types', types.join(',')]);
+function writtenNameOf(name: string, properties: PrimitiveMap): WrittenName {
+  if (name === 'scheduledJobId')
+    return { header: properties.has('AMQ_SCHEDULER_ACTION') ? name : escapePrefix + name, listed: name };
+  const known = writtenNames.get(name);
+  if (known !== undefined) return known;
+  const header = needsEscape(name) ? escapePrefix + name : name;
+  const written = { header, listed: name.replace(/[%,=]/g, encodeURIComponent) };
+  writtenNames.set(name, written, 2 * (header.length + written.listed.length));
+  return written;
 }
 
+export function appendProperties(headers: StompHeaders, properties: PrimitiveMap): void {
+  let types = '';
+  for (const [name, primitive] of properties) {
+    const { header, listed } = writtenNameOf(name, properties);
+    headers.push([header, formatPrimitive(primitive)]);
+    if (primitive.type !== 'string') types += `${types === '' ? '' : ','}${listed}=${primitive.type}`;
+  }
+  if (types !== '') headers.push(['jms-types', types]);
+}
+
+/** A property, and the header that has its value. */
+export interface PropertyHeader {
+  readonly name: string;
+  readonly header: string;
+}
+
+type HeaderNames = Pick<ReadonlyMap<string, unknown>, 'keys' | 'has'>;
+
 /** Returns the properties of a message from any sender. */
-export function readJmsProperties(headers: ReadonlyMap<string, string>): PrimitiveMap {
-  const types = readTypes(headers.get('jms-types'));
-  const properties: PrimitiveMap = new Map();
-  for (const [header, text] of headers) {
+export function listProperties(headers: HeaderNames): PropertyHeader[] {
+  const properties = new Map<string, PropertyHeader>();
+  for (const header of headers.keys()) {
     const isEscaped = header.startsWith(escapePrefix);
     if (!isEscaped && (fieldNames.has(header) || reservedPrefixes.test(header))) continue;
     const name = isEscaped ? header.slice(escapePrefix.length) : header;
     if (isEscaped ? isBrokersProperty(name, headers) : properties.has(name)) continue;
+    properties.set(name, { name, header });
+  }
+  return [...properties.values()];
+}
+
+/** Reads the values of the listed properties. */
+export function readProperties(
+  listed: readonly PropertyHeader[],
+  headers: Pick<ReadonlyMap<string, string>, 'get'>,
+): PrimitiveMap {
+  const types = readTypes(headers.get('jms-types'));
+  const properties: PrimitiveMap = new Map();
+  for (const { name, header } of listed) {
+    const text = headers.get(header)!;
+    // The translation has added this one, and not the sender.
+    if (header === 'duplicate-id' && text.startsWith('ID:')) continue;
     properties.set(name, parsePrimitive(types?.get(name), text));
   }
   return properties;
@@ -68,7 +111,7 @@ export function readJmsProperties(headers: ReadonlyMap<string, string>): Primiti
  * Receivers trust these properties, and the broker obeys some of them when a receiver sends the message on. So
  * `jms.NAME`, which restricted users may send, does not stand for them.
  */
-function isBrokersProperty(name: string, headers: ReadonlyMap<string, string>): boolean {
+function isBrokersProperty(name: string, headers: HeaderNames): boolean {
   return name === 'JMSXUserID' || obeyedNames.has(name) || (name === 'scheduledJobId' && headers.has(name));
 }
 

@@ -2,7 +2,8 @@
 import { isNestedValue } from '../codec/primitive-map.ts';
 import type { Primitive } from '../codec/primitive-map.ts';
 
-const integerBits = { byte: 8, short: 16, int: 32, long: 64 } as const;
+const integerBounds = { byte: 2 ** 7, short: 2 ** 15, int: 2 ** 31 } as const;
+const wholeNumber = /^-?\d{1,19}$/;
 const decimalNumber = /^(?:NaN|-?Infinity|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 /** So many digits tell any two floats apart. */
 const floatDigitsMax = 9;
@@ -67,11 +68,13 @@ function parseTyped(type: string, text: string): Primitive | null {
       return text.length === 1 ? { type, value: text } : null;
     case 'byte':
     case 'short':
-    case 'int':
+    case 'int': {
+      const value = wholeNumber.test(text) ? Number(text) : NaN;
+      return value >= -integerBounds[type] && value < integerBounds[type] ? { type, value } : null;
+    }
     case 'long': {
-      const value = /^-?\d{1,19}$/.test(text) ? BigInt(text) : null;
-      if (value === null || BigInt.asIntN(integerBits[type], value) !== value) return null;
-      return type === 'long' ? { type, value } : { type, value: Number(value) };
+      const value = wholeNumber.test(text) ? BigInt(text) : null;
+      return value !== null && BigInt.asIntN(64, value) === value ? { type, value } : null;
     }
     case 'float':
     case 'double':

@@ -2,6 +2,7 @@ import { encodePrimitiveMap } from '../codec/primitive-map.ts';
 import { parsePrimitive } from './property-values.ts';
 import type { PrimitiveMap } from '../codec/primitive-map.ts';
 import type { StoredBody } from './jms-bodies.ts';
+import type { MessageHeaders } from './message-headers.ts';
 
 /** No reply of the broker is longer. */
 const xmlBytesMax = 16 * 1024;
@@ -11,7 +12,7 @@ const entryPattern = /\s*<entry>\s*<string>([^<]+)<\/string>\s*<(string|long|int
  * The broker answers a request for statistics with a map in XML, because it does not know who will consume the reply.
  * Returns that map as the body of a `MapMessage`; null: the message is not such a reply.
  */
-export function toStatisticsMap(headers: ReadonlyMap<string, string>, body: Buffer): StoredBody | null {
+export function toStatisticsMap(headers: MessageHeaders, body: Buffer): StoredBody | null {
   const isReply = headers.get('type') === 'Advisory' && headers.get('transformation') === 'jms-map-xml';
   // A message of a JMS client keeps its kind.
   if (!isReply || headers.has('jms-id') || body.length > xmlBytesMax) return null;

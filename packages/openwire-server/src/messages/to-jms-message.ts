@@ -1,13 +1,14 @@
 import { asNative } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { encodePrimitiveMap } from '../codec/primitive-map.ts';
+import { writePrimitiveMap } from '../codec/primitive-map.ts';
 import { restoreExactValues } from './exact-values.ts';
 import { toJmsBody } from './jms-bodies.ts';
 import { toJmsDestination } from './jms-destinations.ts';
-import { readJmsProperties } from './jms-properties.ts';
+import { readProperties } from './jms-properties.ts';
+import { MessageHeaders } from './message-headers.ts';
 import { toStatisticsMap } from './statistics-maps.ts';
-import type { Draft } from '../codec/layouts.ts';
+import type { Draft, DraftBytes } from '../codec/layouts.ts';
 import type { TemporaryTranslation } from './jms-destinations.ts';
 import type { WireMessageIds } from './message-ids.ts';
 
@@ -15,8 +16,6 @@ export interface DeliveryTranslation {
   readonly ids: WireMessageIds;
   readonly temporary: TemporaryTranslation;
 }
-
-type Headers = ReadonlyMap<string, string>;
 
 /**
  * Translates a MESSAGE. Any STOMP client may have written its headers, so no value makes the translation fail.
@@ -27,14 +26,13 @@ export function toJmsMessage(
   sequence: number,
   { ids, temporary }: DeliveryTranslation,
 ): Draft<'Message'> {
-  const headers = readFirstHeaders(frame);
+  const headers = new MessageHeaders(frame);
   restoreExactValues(headers);
   const destinationIn = (name: string): Draft<'Destination'> | null =>
     headers.has(name) ? toJmsDestination(headers.get(name)!, temporary) : null;
   const messageId = ids.toWire(headers.get('message-id')!, headers.get('jms-id'), sequence);
   const bytes = asNative(frame.body) as Buffer;
   const statistics = toStatisticsMap(headers, bytes);
-  if (statistics !== null) headers.delete('transformation');
   const { variant, content, isCompressed } = toJmsBody(
     statistics ?? {
       bytes,
@@ -63,24 +61,17 @@ export function toJmsMessage(
     expiration: numberIn(headers, 'expires'),
     timestamp: numberIn(headers, 'timestamp'),
     redeliveryCounter: redeliveriesOf(headers),
-    properties: encodeProperties(headers),
+    properties: propertiesOf(headers, statistics !== null),
   };
 }
 
-/** The first of repeated headers counts (STOMP 1.1, Repeated Header Entries), and the broker's come first. */
-function readFirstHeaders(frame: Frame): Map<string, string> {
-  const headers = new Map<string, string>();
-  for (const [name, value] of frame.headers()) if (!headers.has(name)) headers.set(name, value);
-  return headers;
-}
-
-function numberIn(headers: Headers, name: string): number {
+function numberIn(headers: MessageHeaders, name: string): number {
   const value = Number(headers.get(name) ?? 0);
   return Number.isFinite(value) ? Math.trunc(value) : 0;
 }
 
 /** JMSRedelivered is true if this is above 0. */
-function redeliveriesOf(headers: Headers): number {
+function redeliveriesOf(headers: MessageHeaders): number {
   return isMarkedOnly(headers) ? 1 : countedDeliveriesOf(headers);
 }
 
@@ -88,7 +79,7 @@ function redeliveriesOf(headers: Headers): number {
  * A dead letter has the count with which it has died, by which the client would give it up at once. So it has none, as
  * in ActiveMQ.
  */
-function countedDeliveriesOf(headers: Headers): number {
+function countedDeliveriesOf(headers: MessageHeaders): number {
   return headers.has('dead-letter-reason') ? 0 : Math.max(numberIn(headers, 'delivery-count') - 1, 0);
 }
 
@@ -96,21 +87,19 @@ function countedDeliveriesOf(headers: Headers): number {
  * An application may have seen the message, but no delivery of it has counted: as after a fail-over, or `lockstep
  * retry`.
  */
-function isMarkedOnly(headers: Headers): boolean {
+function isMarkedOnly(headers: MessageHeaders): boolean {
   const mark = headers.has('dead-letter-reason') ? 'lockstep-dead-letter-redelivered' : 'redelivered';
   return headers.get(mark) === 'true' && countedDeliveriesOf(headers) === 0;
 }
 
-function encodeProperties(headers: Headers): Buffer | null {
-  const properties = readJmsProperties(headers);
-  // The translation has added this one, and not the sender.
-  if (headers.get('duplicate-id')?.startsWith('ID:') && !headers.has('jms.duplicate-id'))
-    properties.delete('duplicate-id');
+function propertiesOf(headers: MessageHeaders, isTransformed: boolean): DraftBytes | null {
+  const properties = readProperties(headers.properties, headers);
+  if (isTransformed) properties.delete('transformation');
   const cause = headers.get('dead-letter-error') ?? headers.get('dead-letter-reason');
   if (cause !== undefined) properties.set('dlqDeliveryFailureCause', { type: 'string', value: cause });
   // With `maximumRedeliveries=0`, the client would reject such a message unseen. It spares those that have this
   // property, which ActiveMQ sets when the broker redelivers.
   if (isMarkedOnly(headers) && !properties.has('redeliveryDelay'))
     properties.set('redeliveryDelay', { type: 'long', value: 0n });
-  return properties.size === 0 ? null : encodePrimitiveMap(properties);
+  return properties.size === 0 ? null : (data) => writePrimitiveMap(data, properties);
 }

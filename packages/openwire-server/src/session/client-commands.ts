@@ -41,8 +41,8 @@ export class ClientCommands {
     return this.#data.length;
   }
 
-  take(): Buffer {
-    return this.#data.take();
+  take(): Uint8Array[] {
+    return this.#data.takeChunks();
   }
 
   send(command: AnyDraft): void {

@@ -199,13 +199,12 @@ export class JmsConsumers {
     if (frame.header('redelivered') === 'true' && consumer.adopt(ackId, deliveryCount)) return;
     const sequence = ++this.#lastSequence;
     const message = toJmsMessage(frame, sequence, this.#translation);
-    const bytes = frame.head.end + frame.bodyLength;
     consumer.dispatch(message, {
       sequence,
       messageId,
       ackId,
       deliveryCount,
-      bytes,
+      bytes: frame.size,
       expiresAtMs: message.expiration ?? 0,
     });
   }

@@ -1,3 +1,5 @@
+import { reclaimFront } from '@lockstep/kernel';
+
 import { JmsRefusal } from '../jms-refusal.ts';
 import { toStompMessage } from '../messages/to-stomp-message.ts';
 import { keyOfId } from './jms-context.ts';
@@ -83,6 +85,7 @@ export class JmsProducers {
     const isUnrepeatable = !responseRequired && transactionId === null;
     const head = { commandId, responseRequired };
     const onAnswer = needsReceipt ? this.#awaitAnswer(head, confirmation, isUnrepeatable) : undefined;
+    reclaimFront(send.body.bytes);
     this.#context.stomp.write('SEND', send.headers, onAnswer, send.body);
   }
 

@@ -1,4 +1,5 @@
-import { FrameWriter, joinKept } from '@lockstep/stomp-server/codec';
+import { frameObjectBytes } from '@lockstep/kernel';
+import { buildFrame } from '@lockstep/stomp-server/codec';
 import type { ClientCommand, ErrorCode, Frame } from '@lockstep/stomp-server/codec';
 
 import { JmsRefusal } from '../jms-refusal.ts';
@@ -10,36 +11,34 @@ export type OnAnswer = (refusal: JmsRefusal | null) => void;
 
 /** Collects the frames for the STOMP session, and matches its answers to them. */
 export class StompRequests {
-  readonly #writer = new FrameWriter();
+  /** The memory of the frames that have been written since the last `take`. Only this class sets it. */
+  pendingBytes = 0;
+  /** Null instead of empty, so that an idle connection keeps no new object. */
+  #pending: Frame[] | null = null;
   /** The session limits their number: it stops reading while too many of its requests are unanswered. */
   readonly #unanswered = new Map<number, OnAnswer>();
   #lastReceipt = 0;
 
-  constructor() {
-    this.#writer.version = '1.1';
-  }
-
-  get pendingBytes(): number {
-    return this.#writer.pendingBytes;
-  }
-
   /** Without `onAnswer`, the frame asks for no receipt, and its refusal ends the connection. */
   write(command: ClientCommand, headers: StompHeaders, onAnswer?: OnAnswer, body?: StoredBody): void {
-    const writer = this.#writer;
-    writer.begin(command);
+    let all = headers;
+    if (body?.hasContentLength === true) all = [['content-length', String(body.bytes.length)], ...all];
     if (onAnswer !== undefined) {
       this.#unanswered.set(++this.#lastReceipt, onAnswer);
-      writer.number('receipt', this.#lastReceipt);
+      all = [['receipt', String(this.#lastReceipt)], ...all];
     }
-    if (body?.hasContentLength === true) writer.number('content-length', body.bytes.length);
-    for (const [name, value] of headers) writer.header(name, value);
-    writer.end(body?.bytes);
+    const frame = buildFrame(command, '1.1', all, body?.bytes, body?.hasContentLength);
+    if (this.#pending === null) this.#pending = [frame];
+    else this.#pending.push(frame);
+    this.pendingBytes += frameObjectBytes + frame.size;
   }
 
-  /** Returns the frames that have been written since the last call, as one chunk. */
-  take(): Uint8Array {
-    const chunks = this.#writer.take();
-    return chunks.length === 1 ? chunks[0]! : joinKept(chunks);
+  /** Returns the frames that have been written since the last call. */
+  take(): Frame[] {
+    const frames = this.#pending ?? [];
+    this.#pending = null;
+    this.pendingBytes = 0;
+    return frames;
   }
 
   /** Passes on a RECEIPT, or an ERROR after which the session goes on. */

@@ -1,4 +1,4 @@
-import { backslashByte } from './bytes.ts';
+import { backslashByte, colonByte, ORDINARY } from './bytes.ts';
 
 export type StompVersion = '1.0' | '1.1' | '1.2';
 
@@ -55,6 +55,28 @@ export function escapeText(text: string, rule: EscapingRule, isName: boolean): s
     if (octet === ':') return '\\c';
     return octet === '\r' && rule === '1.2' ? '\\r' : ' ';
   });
+}
+
+/** Longer text is encoded natively. For shorter text the call costs more than a loop. */
+const loopedTextMax = 96;
+
+/**
+ * A shortcut for `escapeText`: writes a short ASCII text in which only colons need an escape, as in ids and times.
+ * Returns the offset behind it; -1: the text is of another kind. `target` has room for two bytes for each character.
+ */
+export function writeCommonText(text: string, rule: EscapingRule, target: Uint8Array, start: number): number {
+  if (text.length > loopedTextMax) return -1;
+  let at = start;
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit <= 0x7f && ORDINARY[unit] === 1) target[at++] = unit;
+    else if (unit !== colonByte || rule === '1.0' || rule === 'plain') return -1;
+    else {
+      target[at++] = backslashByte;
+      target[at++] = lowerC;
+    }
+  }
+  return at;
 }
 
 /** Whether any rule escapes or replaces this octet (or UTF-16 unit). */

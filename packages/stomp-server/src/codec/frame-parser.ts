@@ -107,6 +107,8 @@ export class FrameParser {
   #collectedBody: BodyBuffer | null = null;
   #collectedHead: Buffer = EMPTY;
   #error: StompError | null = null;
+  /** The frames of `add` that have not been returned, the next one last; null: there are none. */
+  #added: Frame[] | null = null;
 
   /**
    * `budget`: with a `FrameReservation`, a large SEND reserves its size first. While the reservation `isWaiting`,
@@ -129,7 +131,8 @@ export class FrameParser {
   /** Bytes buffered for frames that have not been returned. */
   get bufferedBytes(): number {
     const collected = this.#collectedBody === null ? 0 : this.#collectedBody.receivedBytes + this.#collectedHead.length;
-    return this.#end - this.#at + collected;
+    const added = this.#added?.reduce((bytes, frame) => bytes + frame.size, 0) ?? 0;
+    return this.#end - this.#at + collected + added;
   }
 
   /** Valid after `next` returned null: the stream is inside a frame, so ending it would truncate the frame. */
@@ -168,11 +171,36 @@ export class FrameParser {
     return true;
   }
 
+  /** Like `feed`, for a stream whose frames come from `buildFrame`. The caller gives the array up. */
+  add(frames: Frame[]): void {
+    if (this.#state === stateEnded || frames.length === 0) return;
+    this.#added = this.#added === null ? frames.reverse() : frames.reverse().concat(this.#added);
+  }
+
+  /**
+   * For the chunks of a `FrameWriter`, before `feed`. If the chunk is the long body of the frame whose head `next` has
+   * read, this returns that frame without a copy of the body. Otherwise it returns null, and has no effect.
+   */
+  completeWith(chunk: Uint8Array): Frame | null {
+    if (this.#state !== stateCollectingBody && this.#state !== stateBodyToNul) return null;
+    const isCollecting = this.#collectedBody !== null;
+    const bodyBytes = this.#collectedBody?.receivedBytes ?? this.#end - this.#at - this.#scanner.bodyStart;
+    if (bodyBytes > 0) return null;
+    const head = isCollecting ? this.#collectedHead : this.#window;
+    const frame = this.#createFrame(head, this.#at, asBuffer(chunk), 0, chunk.length);
+    this.#collectedBody = null;
+    this.#collectedHead = EMPTY;
+    // The frame's NUL is then skipped like one between frames.
+    this.#finishFrame(this.#end);
+    return frame;
+  }
+
   /**
    * Returns the next frame, or null if more bytes are needed.
    * @throws StompError when the peer violates the protocol or the budget is exhausted, and on every later call.
    */
   next(): Frame | null {
+    if (this.#added !== null) return this.#takeAdded(this.#added);
     if (this.#error !== null) throw this.#error;
     if (this.#state === stateBetweenFrames && !this.#skipLineEnds()) return null;
     if (this.#state === stateCommandLine && !this.#readCommand()) return this.#waitForMore();
@@ -192,10 +220,16 @@ export class FrameParser {
   /** Releases all buffers after the last `next`. Idempotent. */
   close(): void {
     this.#state = stateEnded;
+    this.#added = null;
     this.#collectedBody = null;
     this.#collectedHead = EMPTY;
     this.#releaseWindow();
     this.#budgetShare.release();
+  }
+
+  #takeAdded(frames: Frame[]): Frame {
+    if (frames.length === 1) this.#added = null;
+    return frames.pop()!;
   }
 
   #skipLineEnds(): boolean {

@@ -1,16 +1,6 @@
-import {
-  allocateKept,
-  blankByte,
-  colonByte,
-  EMPTY,
-  encodeUtf8,
-  lineFeed,
-  nulByte,
-  ORDINARY,
-  writeUtf8,
-} from './bytes.ts';
+import { allocateKept, blankByte, colonByte, EMPTY, encodeUtf8, lineFeed, nulByte, writeUtf8 } from './bytes.ts';
 import { isConnectFrame } from './command.ts';
-import { escapeText, mayNeedEscaping } from './escaping.ts';
+import { escapeText, mayNeedEscaping, writeCommonText } from './escaping.ts';
 import type { Command } from './command.ts';
 import type { ErrorCode } from './error-codes.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
@@ -23,10 +13,11 @@ export interface FrameWriterOptions {
 const RECEIPT_ID = encodeUtf8('receipt-id');
 const pieceBytesMin = 256;
 const pieceBytesMax = 64 * 1024;
+const spareBytes = 64;
 /** A longer body becomes a chunk of its own instead of being copied. */
 const copiedBodyBytesMax = 16 * 1024;
-/** Longer text is encoded natively. For shorter text the call costs more than a loop. */
-const loopedTextMax = 48;
+/** NUL and LF. */
+const frameEndBytes = 2;
 const hyphenByte = 0x2d;
 const DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
 
@@ -120,16 +111,17 @@ export class FrameWriter {
 
   /**
    * Ends the frame. A long body is passed on without a copy, so it must not change until the chunks of `take` have been
-   * sent.
+   * sent. Only such a body begins a chunk, on which `FrameParser.completeWith` relies.
    */
   end(body: Uint8Array = EMPTY): void {
-    this.#writeOctet(lineFeed);
-    if (body.length > copiedBodyBytesMax) {
+    const isLong = body.length > copiedBodyBytesMax;
+    this.#reserve(1 + (isLong ? 0 : body.length) + frameEndBytes);
+    this.#piece[this.#at++] = lineFeed;
+    if (isLong) {
       this.#seal();
       (this.#chunks ??= []).push(body);
       this.#sealedBytes += body.length;
     } else if (body.length > 0) this.#writeBytes(body);
-    this.#reserve(2);
     this.#piece[this.#at++] = nulByte;
     if (this.#endsWithLf) this.#piece[this.#at++] = lineFeed;
     else this.#endMessage();
@@ -188,8 +180,9 @@ export class FrameWriter {
     this.#piece = EMPTY;
     this.#start = 0;
     this.#at = 0;
-    // Assume that the next turn writes about as much as this one.
-    this.#nextPieceBytes = Math.min(Math.max(bytes, pieceBytesMin), pieceBytesMax);
+    // Assume that the next turn writes about as much as this one. Without the spare bytes, an id with one more digit
+    // would need a second chunk.
+    this.#nextPieceBytes = Math.min(Math.max(bytes + spareBytes, pieceBytesMin), pieceBytesMax);
     return chunks;
   }
 
@@ -222,26 +215,14 @@ export class FrameWriter {
 
   /** Writes the escaped text, and the octet that ends it. */
   #writeText(text: string, isName: boolean, delimiter: number): void {
-    const { length } = text;
-    if (length <= loopedTextMax) {
-      this.#reserve(length + 1);
-      const piece = this.#piece;
-      const start = this.#at;
-      let i = 0;
-      for (; i < length; i++) {
-        const unit = text.charCodeAt(i);
-        if (unit > 0x7f || ORDINARY[unit] === 0) break;
-        piece[start + i] = unit;
-      }
-      if (i === length) {
-        piece[start + i] = delimiter;
-        this.#at = start + i + 1;
-        return;
-      }
+    this.#reserve(2 * text.length + 1);
+    const end = writeCommonText(text, this.#rule, this.#piece, this.#at);
+    if (end >= 0) this.#at = end;
+    else {
+      const escaped = escapeText(text, this.#rule, isName);
+      this.#reserve(escaped.length * 3 + 1);
+      this.#at += writeUtf8(escaped, this.#piece, this.#at);
     }
-    const escaped = escapeText(text, this.#rule, isName);
-    this.#reserve(escaped.length * 3 + 1);
-    this.#at += writeUtf8(escaped, this.#piece, this.#at);
     this.#piece[this.#at++] = delimiter;
   }
 

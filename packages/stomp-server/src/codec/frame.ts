@@ -93,6 +93,11 @@ export class Frame {
     );
   }
 
+  /** The bytes of head and body. */
+  get size(): number {
+    return this.head.end + this.bodyLength;
+  }
+
   get headerCount(): number {
     return this.head.lines.length / 3;
   }

@@ -9,6 +9,8 @@
 export { FrameParser } from './frame-parser.ts';
 export type { CodecLimits } from './frame-parser.ts';
 export type { Frame } from './frame.ts';
+export { buildFrame } from './frame-builder.ts';
+export { BodyBuffer } from './body-buffer.ts';
 export { FrameWriter, writeError, encodeFrame } from './frame-writer.ts';
 export type { ErrorFrame, FrameWriterOptions, FrameToEncode } from './frame-writer.ts';
 export { HeaderNameSet, markWithheld, stripHeaders, transcodeHeaderBlock } from './header-block.ts';

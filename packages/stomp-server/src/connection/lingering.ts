@@ -30,8 +30,8 @@ export class Lingering {
   }
 
   /** Discards input after the last accepted frame. */
-  discard(chunk: Uint8Array): void {
-    this.#discardedBytes += chunk.length;
+  discard(bytes: number): void {
+    this.#discardedBytes += bytes;
     this.#discardedAtMs = this.#clock.monotonicMs();
     if (this.#discardedBytes > this.#flow.lingerBytes) this.#connection.pause();
   }

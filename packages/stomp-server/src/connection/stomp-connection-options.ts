@@ -1,5 +1,6 @@
 import type { Access, AccessControl, BlockedProducers } from '@lockstep/core';
-import type { Clock, Connection, Logger, LogFields, InputScheduler } from '@lockstep/kernel';
+import type { Clock, Connection, ConnectionHandlers, Logger, LogFields, InputScheduler } from '@lockstep/kernel';
+import type { Frame } from '../codec/index.ts';
 import type { SessionOptions } from '../session/session-context.ts';
 
 /**
@@ -15,6 +16,12 @@ export interface IncomingLink {
   readonly connection: Connection;
   /** Set by the receiver of the link. Called once, when the connection has closed. */
   onClosed: () => void;
+}
+
+/** What a `StompConnection` gives to `Connection.start`. */
+export interface SessionHandlers extends ConnectionHandlers {
+  /** Replaces `data` for a connection that translates another protocol. See `FrameParser.add`. */
+  frames(frames: Frame[]): void;
 }
 
 export interface StompConnectionOptions extends SessionOptions {

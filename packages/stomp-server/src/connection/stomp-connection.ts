@@ -14,9 +14,10 @@ import { TakeoverProbe } from './takeover-probe.ts';
 import { mayRead } from '@lockstep/core';
 import type { Access, BrokerPort, ClientProtocol, Effect, SessionEndpoint } from '@lockstep/core';
 import type { Connection, ConnectionHandlers, NetworkError } from '@lockstep/kernel';
+import type { Frame } from '../codec/index.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeartBeat } from './heart-beats.ts';
-import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
+import type { ClientLog, IncomingLink, SessionHandlers, StompConnectionOptions } from './stomp-connection-options.ts';
 import type { OwnedBranches } from '../session/transactions/branch-handler.ts';
 
 /** Input after a CONNECT that is buffered while the login is checked, bytes. */
@@ -152,8 +153,9 @@ export class StompConnection implements SessionEndpoint {
 
   /** Routes the transport's events: to this object, or to the link that has taken over the connection. */
   #start(turns: InputScheduler): void {
-    this.#connection.start({
+    const handlers: SessionHandlers = {
       data: (chunk) => (this.#link === null ? this.#handleData(chunk) : this.#link.handlers.data(chunk)),
+      frames: (frames) => this.#handleFrames(frames),
       receiving: () => (this.#link === null ? this.#heartBeats?.noteReceived() : this.#link.handlers.receiving?.()),
       drain: () => this.#link?.handlers.drain(),
       sent: () => (this.#link === null ? this.#handleSent() : this.#link.handlers.sent?.()),
@@ -167,7 +169,8 @@ export class StompConnection implements SessionEndpoint {
         this.#isLeaving = true;
         turns.runClose(() => this.#handleClose(error));
       },
-    });
+    };
+    this.#connection.start(handlers);
   }
 
   handleEffect(effect: Effect): void {
@@ -422,8 +425,16 @@ export class StompConnection implements SessionEndpoint {
     this.#heartBeats?.noteReceived();
     if (this.#reading.inputs++ === 0) this.#options.onFirstInput?.(chunk, this.#connection);
     const session = this.#session;
-    if (session.isFinishing) this.#lingering.discard(chunk);
+    if (session.isFinishing) this.#lingering.discard(chunk.length);
     else if (this.#parser.feed(chunk) || !session.isConnected || session.context.unanswered.count > 0) this.resume();
+  }
+
+  #handleFrames(frames: Frame[]): void {
+    this.#heartBeats?.noteReceived();
+    this.#reading.inputs++;
+    if (this.#session.isFinishing) return this.#lingering.discard(frames.reduce((bytes, { size }) => bytes + size, 0));
+    this.#parser.add(frames);
+    this.resume();
   }
 
   #setReading(reading: boolean): void {

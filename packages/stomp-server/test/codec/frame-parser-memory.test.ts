@@ -1,6 +1,6 @@
 import { headroomOf, InputBudget } from '@lockstep/kernel';
 import t from 'tap';
-import { encodeFrame, FrameParser } from '../../src/codec/index.ts';
+import { allocateKept, encodeFrame, FrameParser } from '../../src/codec/index.ts';
 import { bytewise, octets, parse, roomy } from './support.ts';
 import type { Frame } from '../../src/codec/index.ts';
 
@@ -162,6 +162,8 @@ t.test('a large body is copied once, however many reads of a socket it takes', a
   const body = Buffer.alloc(mebibyte, 'abc\0d');
   const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', `${mebibyte}`]], body, version: '1.2' });
   const chunks = Array.from({ length: 17 }, (_, i) => new Uint8Array(bytes.subarray(i * 65_536, (i + 1) * 65_536)));
+  // Begins a new slab, so that the frame's head needs none.
+  while (allocateKept(1).byteOffset > 0);
   let allocated = 0;
   const { allocUnsafeSlow } = Buffer;
   t.teardown(() => Object.assign(Buffer, { allocUnsafeSlow }));
