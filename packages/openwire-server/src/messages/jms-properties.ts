@@ -92,7 +92,7 @@ export function listProperties(headers: HeaderNames): PropertyHeader[] {
 }
 
 /** Reads the values of the listed properties. */
-export function readProperties(
+export function readJmsProperties(
   listed: readonly PropertyHeader[],
   headers: Pick<ReadonlyMap<string, string>, 'get'>,
 ): PrimitiveMap {

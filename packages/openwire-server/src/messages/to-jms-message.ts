@@ -5,7 +5,7 @@ import { writePrimitiveMap } from '../codec/primitive-map.ts';
 import { restoreExactValues } from './exact-values.ts';
 import { toJmsBody } from './jms-bodies.ts';
 import { toJmsDestination } from './jms-destinations.ts';
-import { readProperties } from './jms-properties.ts';
+import { readJmsProperties } from './jms-properties.ts';
 import { MessageHeaders } from './message-headers.ts';
 import { toStatisticsMap } from './statistics-maps.ts';
 import type { Draft, DraftBytes } from '../codec/layouts.ts';
@@ -93,7 +93,7 @@ function isMarkedOnly(headers: MessageHeaders): boolean {
 }
 
 function propertiesOf(headers: MessageHeaders, isTransformed: boolean): DraftBytes | null {
-  const properties = readProperties(headers.properties, headers);
+  const properties = readJmsProperties(headers.properties, headers);
   if (isTransformed) properties.delete('transformation');
   const cause = headers.get('dead-letter-error') ?? headers.get('dead-letter-reason');
   if (cause !== undefined) properties.set('dlqDeliveryFailureCause', { type: 'string', value: cause });
