@@ -93,6 +93,7 @@ export class Broker {
     this.#time = time;
     this.edge = new Edge(replica.state, names, {
       ...shared,
+      delayStartMs: () => time.delayStartMs(),
       onAttach: () => time.expectReport(),
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
@@ -185,6 +186,7 @@ export class Broker {
     this.edge.prepareFor(command);
     const isDone = this.#replica.apply(position, command, records, this.#listener);
     if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
+    else if (command[1] === commandType.branchSend) this.edge.publishLogged(position, command, true);
     if (this.#master?.handleApplied() === false) this.resign();
   }
 

@@ -217,6 +217,48 @@ t.test('subscribers get a topic message at its commit', async (t) => {
   t.same(deliveries(bench.do(order('r', 'commit'))).toSorted(), ['d/1 news', 's/1 news']);
 });
 
+t.test('subscribers get a topic message with a repeated duplicate id once', async (t) => {
+  const bench = new Bench({ checksInvariants: true });
+  const topic = '/topic/news';
+  const sendsOf = (body: string, duplicateId: string) => [
+    { destination: topic, message: newMessage(body, { duplicateId }) },
+  ];
+  const inBranch = (body: string, id: string): readonly string[] => {
+    bench.do({ ...order('r', 'prepare', body), sends: sendsOf(body, id) } as UnsentRequest);
+    return deliveries(bench.do(order('r', 'commit', body)));
+  };
+  bench.do(subscribe('s', 1, topic));
+  t.same([inBranch('first', 'a'), inBranch('again', 'a')], [['s/1 first'], []]);
+  t.same(deliveries(bench.do(send('p', topic, 'plain', { duplicateId: 'b' }))), ['s/1 plain']);
+  t.same(inBranch('after a SEND', 'b'), []);
+  const local = bench.do({ type: 'commit', session: session('p'), sends: sendsOf('local', 'c'), settlements: [] });
+  t.same([deliveries(local), inBranch('after a transaction', 'c')], [['s/1 local'], []]);
+});
+
+t.test('an exclusive consumer gets a returned message again while its branch is in doubt', async (t) => {
+  const bench = new Bench({ checksInvariants: true });
+  bench.do(subscribe('r', 1, orders, 2, 1e6, { exclusive: true }));
+  const [first, second] = tags(bench.do(...['1', '2'].map((body) => send('p', orders, body))));
+  bench.do(prepare('r', [], [first!]));
+  const effects = bench.do(settle('r', 1, 'requeue', [second!]), send('p', orders, '3'));
+  t.match(deliveries(effects), [/^r.1 2 again/, 'r/1 3']);
+});
+
+for (const action of ['commit', 'rollBack'] as const)
+  t.test(`only its own groups wait for a branch in the alias of a queue, until its ${action}`, async (t) => {
+    const bench = new Bench({ checksInvariants: true });
+    const alias = '/queue/orders::orders';
+    const [tag] = tags(bench.do(send('p', alias, 'a1', { group: 'a' }), subscribe('r', 1, alias, 1)));
+    bench.do(prepare('r', [], [tag!]), end('r', 'lost'));
+    bench.do(send('p', alias, 'a2', { group: 'a' }), send('p', alias, 'b1', { group: 'b' }), send('p', alias, 'none'));
+    const subscribed = bench.do(
+      withOptions(subscribe('c', 1, orders), { declares: { isExclusive: false, isAutoDelete: true } }),
+    );
+    t.same(deliveries([...subscribed, ...bench.pass(2000)]), ['c/1 b1', 'c/1 none']);
+    const bodies = deliveries(bench.do(order('m', action))).map((text) => text.split(' ')[1]);
+    t.same(bodies, action === 'commit' ? ['a2'] : ['a1', 'a2']);
+  });
+
 t.test("an operator's decision stays until it is forgotten", async (t) => {
   const { bench } = prepared();
   const sent = decide(bench, 'commit');

@@ -8,6 +8,8 @@ import type { NodeOutbox } from './nodes/node-outbox.ts';
 import type { MergeRoom } from './streams/stream-merge.ts';
 
 export interface EdgeOptions extends BrokerOptions {
+  /** See `BrokerTime.delayStartMs`. */
+  readonly delayStartMs: () => number;
   /** A connection to the master is open, on which the master will report the time. */
   readonly onAttach: () => void;
   /** The master has reported the logical broker's time. */

@@ -400,8 +400,8 @@ export class Edge {
   }
 
   /** The log contains a message that each node delivers to its own subscribers: see `TopicMessages`. */
-  publishLogged(position: LogPosition, command: Uint8Array): void {
-    this.#parts.topicMessages.publishLogged(position, command);
+  publishLogged(position: LogPosition, command: Uint8Array, isDuplicate: boolean = false): void {
+    this.#parts.topicMessages.publishLogged(position, command, isDuplicate);
   }
 
   /**

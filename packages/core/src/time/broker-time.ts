@@ -18,6 +18,8 @@ const lagMaxMs = 2000;
 const clockMinMs = 1_767_225_600_000;
 /** Two clocks that differ by less than this agree. */
 const toleranceMs = 2000;
+/** A slave's time is rarely further behind its master's, since the difference is the latency between them. */
+const latencyMaxMs = 100;
 /** A time without a master counts as an outage from this length on. A fail-over takes less. */
 const outageMinMs = 60_000;
 
@@ -39,6 +41,16 @@ export interface MastershipGap {
   readonly outageMs: number;
 }
 
+/** The other voters' clocks, minus the monotonic clock. */
+interface OtherClocks {
+  readonly earliestMs: number;
+  /** Together with this node, a majority shows at least `atLeastMs`, and a majority shows at most `atMostMs`. */
+  readonly atLeastMs: number;
+  readonly atMostMs: number;
+  /** A majority without this node shows at least this. `-Infinity`: too few clocks are known. */
+  readonly outvotingMs: number;
+}
+
 /**
  * The logical broker's time in milliseconds since the epoch, used for timestamps, expiry and schedules. The master's
  * time follows its monotonic clock, with a slow correction towards its wall clock; the other nodes follow the master's
@@ -49,7 +61,8 @@ export interface MastershipGap {
  * becomes master.
  *
  * The master's wall clock counts only as far as a majority of the voters confirms it. Suppose that a, b and c show
- * 14:00, 12:00 and 12:01. After a cold start, a begins at 12:01, or at 12:00 if c is down, and does not drift to 14:00.
+ * 14:00, 12:00 and 12:01. After a cold start, each begins at 12:01, or at 12:00 if c is down, and a does not drift to
+ * 14:00.
  */
 export class BrokerTime {
   readonly #clocks: BrokerClocks;
@@ -69,11 +82,8 @@ export class BrokerTime {
   #expectedMs = -Infinity;
   /** The last time at which a master is known to have existed, by the monotonic clock. */
   #ledAtMs = 0;
-  /**
-   * The other voters' clocks, minus the monotonic clock. With this node, a majority shows at least `atLeastMs`, and a
-   * majority shows at most `atMostMs`. Null: no such clock is known.
-   */
-  #others: { readonly earliestMs: number; readonly atLeastMs: number; readonly atMostMs: number } | null = null;
+  /** Null: no other voter's clock is known. */
+  #others: OtherClocks | null = null;
 
   constructor(clocks: BrokerClocks) {
     this.#clocks = clocks;
@@ -102,14 +112,26 @@ export class BrokerTime {
     return Math.floor(this.#nowMs);
   }
 
+  /**
+   * The time at which a delay begins that a client asks for now. A slave's time is behind its master's, by which the
+   * delay ends, and the wall clock shows by how much. A wall clock that is ahead adds at most `latencyMaxMs` to a delay.
+   */
+  delayStartMs(): number {
+    const nowMs = this.now();
+    return Math.max(nowMs, Math.min(Math.floor(this.#clocks.wallMs()), nowMs + latencyMaxMs));
+  }
+
   /** `timesMs`: what the wall clocks of other voters show now. `neededCount` voters form a majority with this node. */
   setOtherClocks(timesMs: readonly number[], neededCount: number): void {
     this.now();
     const offsets = timesMs.filter((ms) => ms >= clockMinMs).map((ms) => ms - this.#readAtMs);
     const sorted = offsets.toSorted((a, b) => a - b);
     const count = Math.min(neededCount, sorted.length);
+    const outvotingMs = sorted.at(-neededCount - 1) ?? -Infinity;
     this.#others =
-      count === 0 ? null : { earliestMs: sorted[0]!, atLeastMs: sorted.at(-count)!, atMostMs: sorted[count - 1]! };
+      count === 0
+        ? null
+        : { earliestMs: sorted[0]!, atLeastMs: sorted.at(-count)!, atMostMs: sorted[count - 1]!, outvotingMs };
   }
 
   /** The point on the way from `fromMs` to this node's wall clock up to which a majority agrees. */
@@ -122,15 +144,18 @@ export class BrokerTime {
   }
 
   /**
-   * The time after a cold start: the earliest set clock of a majority. The clock of another node takes the time no
-   * further back than `loggedMs`, since that much time has already passed for the messages.
+   * The time after a cold start: the earliest set clock of a majority. The time goes further back than `loggedMs` only
+   * if a majority agrees, since that much time has already passed for the messages.
    */
   #coldStartMs(ownMs: number, loggedMs: number): number {
     if (this.#others === null) return ownMs;
     const isOwnSet = ownMs >= clockMinMs;
     const otherMs = Math.floor(this.#readAtMs + (isOwnSet ? this.#others.atLeastMs : this.#others.earliestMs));
     if (!isOwnSet) return Math.max(otherMs, loggedMs);
-    return ownMs <= otherMs + toleranceMs ? ownMs : Math.min(ownMs, Math.max(otherMs, loggedMs));
+    if (ownMs > otherMs + toleranceMs) return Math.min(ownMs, Math.max(otherMs, loggedMs));
+    const outvotingMs = Math.floor(this.#readAtMs + this.#others.outvotingMs);
+    if (ownMs < outvotingMs - toleranceMs) return outvotingMs;
+    return Math.max(ownMs, Math.min(loggedMs, Math.floor(this.#readAtMs + this.#others.atMostMs) - toleranceMs));
   }
 
   /** This node attaches to a master, which replies with its time. */

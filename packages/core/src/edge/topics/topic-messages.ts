@@ -5,6 +5,7 @@ import { inspectCommand } from '../../model/commands/inspect.ts';
 import { readPublicationHead } from '../../model/commands/topics.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { Message } from '../../model/effects.ts';
 import { readMessage } from '../../model/read-message.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state/messages/duplicate-ids.ts';
@@ -44,8 +45,11 @@ export class TopicMessages {
     if (isNew && this.#topics.has(published.destination)) this.#deliverOnce(published, owned);
   }
 
-  /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
-  publishLogged(position: LogPosition, command: Uint8Array): void {
+  /**
+   * Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic.
+   * `isDuplicate`: it is a branch's message that the state has ignored.
+   */
+  publishLogged(position: LogPosition, command: Uint8Array, isDuplicate: boolean): void {
     if (command[1] === commandType.linkGap) return this.#expectGap(command);
     const isOfBranch = command[1] === commandType.branchSend;
     const isOfMaster = isOfBranch || command[1] === commandType.fire || isTakeOver(command[1]);
@@ -58,7 +62,8 @@ export class TopicMessages {
     if (head === null) {
       const message = readRunMessage(position, command, destination);
       const from = isOfBranch ? this.#branches.senderOf(readSendingBranch(command)) : 0;
-      if (message !== null) this.#topics.publish(message, Infinity, from);
+      if (message === null || (isDuplicate && !this.#replacesOriginal(message, destination))) return;
+      this.#topics.publish(message, Infinity, from);
       return;
     }
     const message = readMessage(record, { position, destination, deadLetter: null });
@@ -104,6 +109,13 @@ export class TopicMessages {
         ? this.#context.state.committedTopicIds.get(duplicateKey({ destination, id }))
         : published.stored;
     if (stored !== undefined && this.#delivered.add(stored)) this.#deliver({ ...published, stored }, owned);
+  }
+
+  /** Whether a transaction has stored the original of this duplicate, and this node has not delivered it. */
+  #replacesOriginal({ attributes }: Message, destination: string): boolean {
+    const id = attributes?.duplicateId ?? '';
+    const stored = this.#context.state.committedTopicIds.get(duplicateKey({ destination, id }));
+    return stored !== undefined && this.#delivered.add(stored);
   }
 
   #deliver(published: Omit<Publication, 'type'>, owned: boolean): void {

@@ -48,7 +48,7 @@ export class InFlightMessages {
   /** The messages that no consumer gets for a while, because they can't be read. */
   setAside = 0;
   /**
-   * If true, the queue delivers nothing until `settling` is 0. No message may overtake those that the exclusive
+   * If true, the queue delivers nothing while `isReturning`. No message may overtake those that the exclusive
    * consumer returns, or those that the queue's only consumer has lost by stalling.
    */
   awaitsReturns = false;
@@ -62,6 +62,8 @@ export class InFlightMessages {
   readonly #line: ConsumerLine;
   readonly #context: SharedDispatch;
   #unreadable: UnreadableMessages | null = null;
+  /** The settling messages that are on their way back into the queue. Null: there are none. */
+  #returning: Set<number> | null = null;
 
   constructor(dispatch: DispatchParts, line: ConsumerLine, context: SharedDispatch) {
     this.#dispatch = dispatch;
@@ -85,6 +87,11 @@ export class InFlightMessages {
   /** The messages whose settlement is proposed, and not yet applied. */
   get settling(): number {
     return this.count - this.setAside - this.unacknowledged;
+  }
+
+  /** A consumer has returned a message, and the log has yet to apply that. */
+  get isReturning(): boolean {
+    return this.#returning !== null;
   }
 
   /** The consumer holds the ready message from now on. */
@@ -157,6 +164,7 @@ export class InFlightMessages {
     if (consumer?.startSettlement(list, position) === true) {
       if (comesBack) {
         this.#dispatch.picker.noteReturning(list.found);
+        (this.#returning ??= new Set()).add(position);
         this.awaitsReturns ||= consumer.attributes.exclusive;
       }
       // The window has room from now on, although the settlement is not committed yet.
@@ -284,6 +292,7 @@ export class InFlightMessages {
       this.releaseIfIdle();
     } else {
       this.#dispatch.picker.endReturning(found);
+      this.#endReturning(found);
       if (this.awaitsReturns) this.#context.wake(this.#dispatch);
       consumer.noteDelivery(found, this.#context.nextDelivery());
     }
@@ -304,8 +313,13 @@ export class InFlightMessages {
   #delete(found: MessageListView): void {
     this.count--;
     this.bytes -= found.size;
+    this.#endReturning(found);
     if (found.holder === setAside) this.setAside--;
     else this.#dispatch.picker.endInFlight(found);
+  }
+
+  #endReturning(found: MessageListView): void {
+    if (this.#returning?.delete(found.position) === true && this.#returning.size === 0) this.#returning = null;
   }
 
   /** Makes the message ready again, if it exists and is in flight. The caller frees the window of its consumer. */

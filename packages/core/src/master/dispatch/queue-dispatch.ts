@@ -219,7 +219,7 @@ export class QueueDispatch implements QueueListener {
     this.picker.passOverBelow(waitsForNode ? awaited.heldBelow(queue) : 0);
     // A link may have owned groups or the exclusive place under the previous master, so the queue waits for it too.
     if (awaitedLinks.holds(queue.name) || this.#context.isStream(queue)) return false;
-    inFlight.awaitsReturns &&= inFlight.settling > 0;
+    inFlight.awaitsReturns &&= inFlight.isReturning;
     if (inFlight.awaitsReturns) return false;
     if (!this.exclusive.isUnassigned) return true;
     // Messages that the previous exclusive consumer returns must come first.

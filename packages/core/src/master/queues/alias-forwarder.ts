@@ -6,6 +6,7 @@ import { readMessage } from '../../model/read-message.ts';
 import { aliasSelector, isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import { replacesOldest } from '../../state/streams/stream-growth.ts';
+import { keyWithoutFlag } from '../dispatch/message-groups.ts';
 import type { MasterContext } from '../master-context.ts';
 import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
 import type { QueueAdmin } from './queue-admin.ts';
@@ -271,7 +272,12 @@ export class AliasForwarder {
     const chosen: number[] = [];
     let next = from;
     let isSettling = false;
+    const waitsForBranch = this.#createBranchCheck(name, list);
     for (const [i, position] of positions.entries()) {
+      if (waitsForBranch(position)) {
+        next = position + 1;
+        continue;
+      }
       const record = this.#records.take(position);
       if (record === recordNotRead) {
         // First stop: the record is on disk. After any progress, the queue is due again anyway and need not wait for
@@ -304,6 +310,18 @@ export class AliasForwarder {
     // `moved` null: the log accepts nothing now. `next === from`: no message was decided, or none is left to examine.
     if (moved === null || (next === from && !awaitsSettlement)) this.#retryLater(name, from);
     else this.#examine(name, next);
+  }
+
+  /**
+   * Returns a check for the messages that prepared branches hold, and for the others of their groups. A branch can stay
+   * in doubt for long, so the move passes these messages. The decision makes the search begin again.
+   */
+  #createBranchCheck(name: string, list: Queue['list']): (position: number) => boolean {
+    const held = new Set(this.#context.state.branches.listHolding(name).flatMap(({ positions }) => positions));
+    const groupOf = (position: number): number => (list.find(position) ? keyWithoutFlag(list.group) : 0);
+    const groups = new Set([...held].map(groupOf));
+    groups.delete(0);
+    return (position) => held.has(position) || (groups.size > 0 && groups.has(groupOf(position)));
   }
 
   /** `CostAdmission` does not check moves, so this method keeps a move from taking the streams beyond their share. */

@@ -53,7 +53,10 @@ export class BranchCommands {
     if (branch !== undefined) this.#decide(branch, action, true);
   }
 
-  /** Applies a `branchSend`, which commits its branch. False: it sends nothing, because the branch lacks that message. */
+  /**
+   * Applies a `branchSend`, which commits its branch. False: it sends nothing, because the branch lacks that message, or
+   * because an earlier message has the same duplicate id.
+   */
   send(position: LogPosition, input: ByteReader): boolean {
     const [prepared, original] = [input.number(), input.number()];
     const branch = this.#branches.open.get(prepared);
@@ -62,8 +65,9 @@ export class BranchCommands {
     if (!isSent) return false;
     if (branch !== undefined) this.#decide(branch, 'commit', false);
     input.skip(1);
+    const isDuplicate = this.#messages.isDuplicate(position, input);
     this.#messages.enqueue(position, input, branch?.mayHaveSent === true ? returnedFlag : 0);
-    return true;
+    return !isDuplicate;
   }
 
   /** Ends the branches of the virtual hosts that are being removed, so that their messages can be deleted. */
@@ -147,16 +151,20 @@ export class BranchCommands {
   }
 
   #commit(branch: Branch): void {
-    this.#settler.settleHeld(branch.held, 'ack');
-    branch.held = [];
+    this.#settleHeld(branch, 'ack');
     if (branch.sends.size === 0) return;
     this.#branches.sending.add(branch);
     this.#state.onRareChange?.();
   }
 
   #rollBack(branch: Branch, outcome: 'requeue' | 'unchanged'): void {
-    this.#settler.settleHeld(branch.held, outcome);
-    branch.held = [];
+    this.#settleHeld(branch, outcome);
     for (const position of branch.sends.keys()) this.#branches.removeSend(branch, position);
+  }
+
+  #settleHeld(branch: Branch, outcome: 'ack' | 'requeue' | 'unchanged'): void {
+    this.#settler.settleHeld(branch.held, outcome);
+    for (const { queue } of branch.held) this.#state.messages.onPossibleAliasFilled?.(queue);
+    branch.held = [];
   }
 }

@@ -116,6 +116,16 @@ export class MessageCommands {
     return { position, destination: this.#names.read(input), size: readContentSize(input), timestampMs, attributes };
   }
 
+  /** Whether `enqueue` would ignore the message for its duplicate id. It leaves `input` where it is. */
+  isDuplicate(position: LogPosition, input: ByteReader): boolean {
+    const { at } = input;
+    const { destination: sentTo, timestampMs, attributes } = this.readPart(position, input);
+    input.at = at;
+    const id = attributes?.duplicateId ?? '';
+    const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
+    return id !== '' && this.#state.duplicateIds.isDuplicate({ destination, id, timestampMs });
+  }
+
   addPart(sequence: ProposalSequenceState | null, position: LogPosition, input: ByteReader): void {
     this.#state.transactions.add(sequence, this.readPart(position, input));
     this.#state.messages.retain(position);

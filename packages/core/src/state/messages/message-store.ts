@@ -135,7 +135,10 @@ export class MessageStore {
   onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
   /** Tells the master that an empty queue, which its policy may make a stream, gets a message. */
   onQueueFilled: ((queue: Queue) => void) | null = null;
-  /** Tells the master that an empty queue gets a message, which `AliasForwarder` may have to move to another queue. */
+  /**
+   * Tells the master that an empty queue gets a message, or that a branch lets go of a queue's messages.
+   * `AliasForwarder` may have to move them to another queue.
+   */
   onPossibleAliasFilled: ((queue: string) => void) | null = null;
 
   /** See `ReplicatedState.onRareChange` and `ReplicatedState.applied`. */
