@@ -112,6 +112,16 @@ t.test('a user manages only its own destinations', async (t) => {
     await until('the deletion', () => !names.has('queue://shop.own'));
     const queues = [...names].filter((name) => !name.startsWith('temp-'));
     t.strictSame(queues.toSorted(), ['queue://shop.many', 'queue://shop.reminders']);
+    const audited = (): readonly unknown[] =>
+      cluster.nodes
+        .flatMap((node) => cluster.log(node).split('\n'))
+        .filter((line) => line.includes('"action":"delete"'))
+        .map((line) => JSON.parse(line) as unknown);
+    await until('two lines of the audit trail', () => audited().length === 2);
+    t.match(audited(), [
+      { msg: 'audit', user: 'shop', subject: '/queue/shop.many', result: 'refused', reason: /admin permission/ },
+      { msg: 'audit', user: 'shop', subject: '/queue/shop.own', result: 'done', messages: 1, address: /^127\./ },
+    ]);
     cluster.revive(slave);
   });
 });

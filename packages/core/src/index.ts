@@ -291,6 +291,7 @@ export {
 } from './model/destination-figures.ts';
 export type { DestinationFigures, SpaceUsage } from './model/destination-figures.ts';
 export type {
+  DeletionRequest,
   ManagementFailure,
   ManagementSource,
   NameChanges,

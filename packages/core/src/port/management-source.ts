@@ -1,3 +1,5 @@
+import type { SessionId } from '@lockstep/kernel';
+
 import type { Message } from '../model/effects.ts';
 import type { DuePeriod } from '../model/due-period.ts';
 
@@ -27,6 +29,13 @@ export interface ManagementFailure {
   readonly reason: string;
 }
 
+/** A client's request to delete a queue or topic. The audit trail records it, like that of an operator. */
+export interface DeletionRequest {
+  readonly destination: string;
+  readonly session: SessionId;
+  readonly user: string | null;
+}
+
 /**
  * What the programs need that manage a broker through their messaging connection, on any node. Names are canonical,
  * and the caller checks the permissions. The promises never reject, and each step of a generator fits into a turn.
@@ -36,6 +45,8 @@ export interface ManagementSource {
   findScheduled(search: ScheduleSearch): Promise<AsyncIterable<readonly ScheduledMessage[]> | null>;
   /** Yields the existing queues or topics of all virtual hosts as changes, and then their changes, without end. */
   followNames(kind: 'queue' | 'topic'): AsyncIterable<NameChanges>;
-  /** Deletes a queue or topic that has no consumers. An unknown name is no failure. `user` is for the log. */
-  deleteDestination(destination: string, user: string | null): Promise<ManagementFailure | null>;
+  /** Deletes a queue or topic that has no consumers. An unknown name is not a failure. */
+  deleteDestination(request: DeletionRequest): Promise<ManagementFailure | null>;
+  /** Records a request for which the user lacks the permission. */
+  noteDeniedDeletion(request: DeletionRequest, reason: string): void;
 }

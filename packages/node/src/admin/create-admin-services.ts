@@ -89,7 +89,13 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     forecastLosses: (document) => effects.forecastLosses(document),
   });
   const { imports, comparisons } = createImportServices(parts, linking, hasHost, settings);
-  const management = new ManagementService({ ...ofHosts, queues: queueAdmin, clients });
+  const management = new ManagementService({
+    ...common,
+    queues: queueAdmin,
+    clients,
+    audit: (event) => options.audit?.(event),
+    addressOf: (session) => runner.sessions.addressOf(session),
+  });
   return {
     work,
     clients,

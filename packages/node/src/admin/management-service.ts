@@ -7,6 +7,7 @@ import {
   splitComposite,
 } from '@lockstep/core';
 import type {
+  DeletionRequest,
   ManagementFailure,
   ManagementSource,
   NameChanges,
@@ -15,8 +16,17 @@ import type {
   ScheduleSearch,
   StatusReader,
 } from '@lockstep/core';
-import { hostOf, isDurableQueue, isNamedQueue, isNamedTopic, isTopic, scheduleQueue } from '@lockstep/kernel';
-import type { Clock, Logger, LogPosition } from '@lockstep/kernel';
+import {
+  defaultHost,
+  hostOf,
+  isDurableQueue,
+  isNamedQueue,
+  isNamedTopic,
+  isTopic,
+  plainName,
+  scheduleQueue,
+} from '@lockstep/kernel';
+import type { Clock, LogPosition, SessionId } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
@@ -27,9 +37,22 @@ import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
 import type { QueueAdminRefusal } from './types.ts';
 
+/** What the audit trail records of a client's `DeletionRequest`. */
+export interface DeletionEvent {
+  readonly action: 'delete';
+  readonly user: string | null;
+  readonly address: string | null;
+  readonly subject: string;
+  readonly host?: string;
+  readonly result: 'done' | 'refused' | 'failed';
+  readonly reason?: string;
+  readonly messages?: number;
+}
+
 export interface ManagementServicePorts {
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly audit: (event: DeletionEvent) => void;
+  readonly addressOf: (session: SessionId) => string | null;
   readonly broker: {
     readonly replica: Pick<Replica, 'applied' | 'listSchedules'>;
     readonly status: Pick<StatusReader, 'eachDelayed'>;
@@ -91,19 +114,37 @@ export class ManagementService implements ManagementSource {
     for (const names of Object.values(this.#names)) names.close();
   }
 
-  async deleteDestination(destination: string, user: string | null): Promise<ManagementFailure | null> {
+  async deleteDestination(request: DeletionRequest): Promise<ManagementFailure | null> {
+    const { destination } = request;
     // A topic stores nothing, and ends with its last subscriber.
     if (isNamedTopic(destination))
       return (await this.#hasSubscribers(destination))
         ? { code: 'in-use', reason: 'it has subscribers or durable subscriptions: end them first' }
         : null;
-    const { queues, log } = this.#ports;
+    const { queues, audit } = this.#ports;
+    // The client may have left when the deletion ends.
+    const event = this.#describe(request);
     const result = await queues.carryOut({ type: 'delete', queue: destination, forced: false }, () => false);
-    if (result.done || result.messages > 0)
-      log.info('queue deleted by a client', { queue: destination, user: user ?? '', messages: result.messages });
-    if (result.done || result.why === 'not-found') return null;
+    const { messages } = result;
+    if (result.done || result.why === 'not-found') {
+      audit({ ...event, result: 'done', messages });
+      return null;
+    }
     // A client cannot force a deletion.
-    return { code: failureCodes[result.why], reason: result.reason.replace(', or force the deletion', '') };
+    const reason = result.reason.replace(', or force the deletion', '');
+    const mayHaveEffect = messages > 0 || result.why === 'unknown';
+    audit({ ...event, result: mayHaveEffect ? 'failed' : 'refused', reason, messages });
+    return { code: failureCodes[result.why], reason };
+  }
+
+  noteDeniedDeletion(request: DeletionRequest, reason: string): void {
+    this.#ports.audit({ ...this.#describe(request), result: 'refused', reason });
+  }
+
+  #describe({ destination, session, user }: DeletionRequest): Omit<DeletionEvent, 'result'> {
+    const host = hostOf(destination);
+    const address = this.#ports.addressOf(session);
+    return { action: 'delete', user, address, subject: plainName(destination), ...(host !== defaultHost && { host }) };
   }
 
   async #hasSubscribers(topic: string): Promise<boolean> {

@@ -19,6 +19,7 @@ import type {
 import type { Dial } from '@lockstep/client/connection';
 import type { RaftNode, ReplicatedLogSettings } from '@lockstep/raft-log';
 
+import type { DeletionEvent } from '../admin/management-service.ts';
 import type { AlarmCheck } from '../alarms/types.ts';
 import type { DestinationCatalog } from '../clients/destination-catalog.ts';
 import type { DestinationPolicies } from '../settings/destination-policies.ts';
@@ -76,6 +77,8 @@ export interface BrokerNodeOptions {
   readonly exchangeNames?: (host: string) => ExchangeNames;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;
+  /** Records what clients do as administrators. Absent: there is no audit trail. */
+  readonly audit?: (event: DeletionEvent) => void;
   /** Must not reject. Absent: the node reports nothing about its process. */
   readonly describeProcess?: () => Promise<ProcessDetails>;
   /** Absent: core's defaults. */

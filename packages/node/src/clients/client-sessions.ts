@@ -94,6 +94,10 @@ export class ClientSessions {
     }
   }
 
+  addressOf(session: SessionId): string | null {
+    return this.#outboxes.get(session)?.endpoint.client ?? null;
+  }
+
   /** Null if there is no such session. */
   client(session: SessionId): ClientFacts | null {
     const outbox = this.#outboxes.get(session);

@@ -204,6 +204,7 @@ export class NodeInstance {
       destinations,
       exchangeNames: (host) => (reloader.exchangeNames ?? exchangeNames).of(host),
       alarms: { finders, lookups: () => lookupAlarms(lookups), adviseAlarmAfter },
+      audit: (event) => this.logs.audit.record(event),
       describeProcess: createProcessReader(settings, this.#admin?.port, clock),
       links: { settings: settings.links, dialOf: links.dialOf },
       version,

@@ -29,11 +29,15 @@ export function requestDeletion(frame: Frame, context: SessionContext, source: M
     const message = `SEND ${deletionDestination}: ${quoteForError(written)} is not the name of one queue or topic`;
     return new FrameError({ code: 'invalid-destination', message, hint: 'Delete each one by its whole name.' });
   }
+  const { id: session, broker, access, requests } = context;
+  const request = { destination: broker.toCanonical(destination), session, user: access.user };
   const denial = context.check('SEND', [{ action: 'end', destination, role: 'deletion of' }]);
-  if (denial !== null) return denial;
-  const { broker, access, requests } = context;
+  if (denial !== null) {
+    source.noteDeniedDeletion(request, denial.message);
+    return denial;
+  }
   return requests.add(frame, destination, written.length, async () => {
-    const failure = await source.deleteDestination(broker.toCanonical(destination), access.user);
+    const failure = await source.deleteDestination(request);
     return failure && { ...failure, reason: withPlainNames(broker.host, failure.reason) };
   });
 }
