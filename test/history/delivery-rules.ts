@@ -97,11 +97,6 @@ export function findStoredTwice({ messages }: Records): readonly string[] {
  * the clients by this much.
  */
 const expirySlackMs = 2000;
-/**
- * After a restart with a wrong clock, the broker's time can be ahead by more than this. A later master then sets it
- * back, and the messages of that period last longer: see `docs/operate/clocks.md`.
- */
-const aheadMaxMs = 600_000;
 
 /**
  * Finds messages that were delivered to a consumer which subscribed after they had expired. Messages that may have a
@@ -117,7 +112,6 @@ export function findExpired({ messages, events }: Records): readonly string[] {
     const expiredMs = confirmedMs + ttlMs + expirySlackMs;
     return deliveries
       .filter(({ consumer }) => (subscribed.get(consumer) ?? 0) > expiredMs)
-      .filter(({ expiresInMs = 0 }) => expiresInMs <= aheadMaxMs)
       .map(({ consumer }) => `${id} at ${consumer}`);
   });
 }

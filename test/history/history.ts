@@ -154,8 +154,6 @@ export interface Delivery {
   readonly isMarked: boolean;
   /** The position of this copy in the broker's log, if its `message-id` tells it. */
   readonly position?: number;
-  /** How far the message's header `expires` is ahead of the consumer's clock. */
-  readonly expiresInMs?: number;
   /** The message's header `destination`, and the destinations that the subscription covers. */
   readonly address?: { readonly destination: string; readonly wanted: readonly string[] };
   /**

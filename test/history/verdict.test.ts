@@ -133,10 +133,6 @@ t.test('an expired message is reported if its consumer subscribed after the expi
     'the message was in flight when it expired',
   );
   t.equal(judge([...early, subscribed(8000), at(9000, delivered('p-0'))]).expired.length, 1);
-  const expiredWith = (expiresInMs: number): readonly string[] =>
-    judge([...early, subscribed(8000), at(9000, delivered('p-0', 'c', false, { expiresInMs }))]).expired;
-  t.same(expiredWith(1_800_000), [], 'the broker’s time was half an hour ahead, and has gone back');
-  t.same(expiredWith(60_000), ['p-0 at c'], 'a time that is less far ahead never goes back');
   t.ok(isClean(judge(early)), 'an expired message need not arrive');
   t.end();
 });

@@ -41,10 +41,7 @@ async function compare(t: Test, java: Java, seed: string, at: readonly PlaceName
         JmsTrial.run(java, uri, `${seed} ${name}`, sequence);
       const [expected, ...runs] = await Promise.all([oracle.uri, ...at.map((place) => places[place])].map(run));
       for (const [i, place] of at.entries()) {
-        // A slave learns the broker's time a little late, so a delay can end that much too early: see `limits.md`.
-        const mismatches = findMismatches(expected!, runs[i]!).filter(
-          ({ step }) => place !== 'a slave' || step !== 'it has waited',
-        );
+        const mismatches = findMismatches(expected!, runs[i]!);
         const unintended = mismatches.filter((mismatch) => findIntendedDifference(mismatch) === undefined);
         t.strictSame(unintended.slice(0, 5), [], place);
       }

@@ -1,7 +1,7 @@
 import { patience, RawClient } from '../../harness/index.ts';
 import type { RawFrame } from '../../harness/index.ts';
 
-import type { Delivery, History } from '../../history/history.ts';
+import type { History } from '../../history/history.ts';
 import type { Dialect, Place } from '../systems/system.ts';
 
 const againMs = 50;
@@ -24,16 +24,10 @@ export interface ClientContext {
 }
 
 /** The fields of a `delivered` event that a MESSAGE frame gives. */
-export function registrationsOf(
-  { headers }: RawFrame,
-  { has }: Dialect,
-): Pick<Delivery, 'isMarked' | 'position' | 'expiresInMs'> {
-  const [position, expiresAtMs] = [Number(headers['message-id']), Number(headers['expires'])];
-  return {
-    isMarked: headers['redelivered'] === 'true',
-    ...(has.has('positions') && Number.isFinite(position) ? { position } : {}),
-    ...(expiresAtMs > 0 ? { expiresInMs: expiresAtMs - Date.now() } : {}),
-  };
+export function registrationsOf({ headers }: RawFrame, { has }: Dialect): { isMarked: boolean; position?: number } {
+  const isMarked = headers['redelivered'] === 'true';
+  const position = Number(headers['message-id']);
+  return has.has('positions') && Number.isFinite(position) ? { isMarked, position } : { isMarked };
 }
 
 /** What a client does with each of its connections. */

@@ -140,8 +140,22 @@ t.test('after a cold start, the time is the earliest set clock of a majority', a
   t.equal(startWith(today, [today + 2 * hour]), today, 'the other clock is ahead');
   t.equal(startWith(today, [today - day, today]), today, 'two of three clocks agree');
   t.equal(startWith(today, [today - day]), today - hour, 'another clock does not set the time of the log back');
+  t.equal(startWith(today - day, [today, today + 1000]), today, 'two clocks outvote the own one');
+  t.equal(startWith(today - day, [today]), today - hour, 'the own clock does not set the time of the log back');
+  t.equal(startWith(today - day, [today - day, today]), today - day, 'a majority does');
   t.equal(startWith(today, [0]), today, 'the other clock was never set');
   t.equal(startWith(0, [today + day, today]), today, 'the own clock was never set');
+});
+
+t.test('a delay at a slave begins at the time of the master, as far as the wall clock shows it', async (t) => {
+  const startWith = (wallMs: number): number => {
+    const { time } = new Clocks(wallMs);
+    time.setFromMaster(today);
+    return time.delayStartMs() - today;
+  };
+  t.equal(startWith(today + 30), 30, 'the report of the master has taken 30 ms');
+  t.equal(startWith(today + hour), 100);
+  t.equal(startWith(today - hour), 0);
 });
 
 t.test('the time drifts towards the clock of the master only as far as a majority agrees', async (t) => {

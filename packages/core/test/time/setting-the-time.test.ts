@@ -63,6 +63,29 @@ t.test('delayed messages keep their remaining delays when the time is set back',
   }
 });
 
+t.test('the correction of a delay counts no delivery', async (t) => {
+  const clocks = new ClockBench(hour);
+  const { bench } = clocks;
+  bench.do(send('p', q, 'later', schedule({ delayMs: 8000 })));
+  clocks.offMs = 0;
+  t.ok(bench.broker.setTime());
+  bench.do(subscribe('c', 1, q));
+  const [position] = tags(bench.pass(8100));
+  const { list } = bench.broker.replica.state.queues.get(q)!;
+  t.ok(list.find(position!));
+  t.equal(list.count, 0);
+});
+
+t.test("a delay does not end early if the node's time is a little behind", async (t) => {
+  const clocks = new ClockBench();
+  const { bench } = clocks;
+  clocks.offMs = 50;
+  bench.do(send('p', q, 'later', schedule({ delayMs: 1000 })));
+  bench.pass(999);
+  t.same(deliveries(bench.do(subscribe('c', 1, q))), []);
+  t.same(deliveries(bench.pass(1)), ['c/1 later']);
+});
+
 t.test('the remaining delays survive a fail-over just after the time was set back', async (t) => {
   for (const how of ['set', 'restart'] as const) {
     const clocks = new ClockBench(30 * day);

@@ -359,8 +359,10 @@ export class ProposalSequence {
     destination: string,
     message: NewMessage,
   ): CommandProposal {
-    const { terms, timestampMs } = this.#runOf(session, destination);
-    const { name, timeToLiveMs } = terms;
+    const run = this.#runOf(session, destination);
+    const { name, timeToLiveMs } = run.terms;
+    const isDelayed = (message.attributes?.schedule?.delayMs ?? 0) > 0;
+    const timestampMs = isDelayed ? this.#context.options.delayStartMs() : run.timestampMs;
     let attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
     if (attributes?.key?.action === 'remove')
       attributes = { ...attributes, key: { ...attributes.key, alwaysLeavesId: true } };

@@ -19,7 +19,7 @@ const clockUpdateMs = 1000;
 /**
  * Corrects delayed messages after the broker's time was set, so that their remaining delay stays the same. The due
  * times of these messages are in the log, so each correction needs an entry. Each message is given a new time as if a
- * consumer had returned it with that delay, which counts one more delivery. If the master changes in the meantime, the
+ * consumer had postponed it, which counts no delivery. If the master changes in the meantime, the
  * remaining messages keep their old times.
  */
 export class TimeCorrection {
@@ -148,7 +148,7 @@ export class TimeCorrection {
     for (const [untilMs, positions] of waiting) {
       const settling = positions.filter((position) => dispatcher.startSettlement(null, queue, position));
       delayed.push(...settling);
-      writeDelays(out, names.bytesOf(queue), untilMs, settling);
+      writeDelays(out, names.bytesOf(queue), untilMs, settling, 'postpone');
     }
     if (delayed.length === 0 || proposer.propose([out.view(0, out.length)]) !== null) return true;
     for (const position of delayed) dispatcher.cancelSettlement(queue, position);
