@@ -9,9 +9,10 @@ import t from 'tap';
 import { connect } from '@lockstep/client';
 
 import { lockstep } from '../harness/program-runs.ts';
+import type { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { basic, exchange, GuardedNode, prepareFolder } from './guarded-node.ts';
-import { account, entry, Slapd, suffix } from './slapd.ts';
+import { account, entry, Slapd, suffix, user } from './slapd.ts';
 
 t.setTimeout(0);
 
@@ -31,6 +32,15 @@ const entries = [
   entry(groupBase, { objectClass: 'organizationalUnit', ou: 'groups' }),
   ...['ann', 'Bob', 'cat', 'Rescue'].map((uid) => person(uid)),
   person(oddName, oddDn),
+  ...['gone', 'disabled', 'demoted', 'kept'].map((uid) =>
+    user(uid, userBase, { objectClass: ['inetOrgPerson', 'extensibleObject'], userAccountControl: '512' }),
+  ),
+  entry(`gidNumber=2,${groupBase}`, {
+    objectClass: 'posixGroup',
+    cn: 'shop',
+    gidNumber: '2',
+    memberUid: ['demoted', 'kept'],
+  }),
   ...['one', 'two'].map((cn) => person('twin', `cn=${cn},${userBase}`)),
   entry(`cn=ops,${groupBase}`, { objectClass: 'groupOfNames', cn: 'ops', member: [`uid=ann,${userBase}`, oddDn] }),
   entry(`cn=shop,${groupBase}`, { objectClass: 'posixGroup', cn: 'shop', gidNumber: '1', memberUid: 'Bob' }),
@@ -107,6 +117,30 @@ t.test('sessions end when the settings admit other users, and continue when the 
   await broker.configure({ ldap: { ...ldap, userFilter: '(!(uid=cat))' } });
   t.equal((await cat.frame('ERROR')).headers['message'], 'The settings of `ldap` have changed: log in again');
   t.match(await broker.tryLogin('cat', 'cat-secret'), wrong);
+});
+
+t.test('open sessions follow the changes of their users in the directory', async (t) => {
+  await broker.configure({ ldap });
+  const logIn = async (name: string): Promise<RawClient> => {
+    const client = await broker.open(name, `${name}-secret`);
+    t.teardown(() => client.drop());
+    await client.frame('CONNECTED');
+    return client;
+  };
+  const subscription = 'SUBSCRIBE\nid:1\ndestination:/queue/orders';
+  const kept = await logIn('kept');
+  const gone = await logIn('gone');
+  const disabled = await logIn('disabled');
+  const demoted = await logIn('demoted');
+  t.equal(await exchange(demoted, subscription), 'RECEIPT');
+  slapd.delete(`uid=gone,${userBase}`);
+  slapd.replace(`uid=disabled,${userBase}`, 'userAccountControl', '514');
+  slapd.replace(`gidNumber=2,${groupBase}`, 'memberUid', 'kept');
+  await broker.configure({ ldap });
+  t.match((await gone.frame('ERROR')).headers['message'], /removed or disabled the user gone/);
+  t.match((await disabled.frame('ERROR')).headers['message'], /removed or disabled the user disabled/);
+  t.match((await demoted.frame('ERROR')).headers['message'], /no read permission/);
+  t.equal(await exchange(kept, subscription), 'RECEIPT');
 });
 
 t.test('a broker with a directory and no configured user is not open', async (t) => {

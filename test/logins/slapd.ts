@@ -68,6 +68,8 @@ export class Slapd {
     const lines = [
       ...['core', 'cosine', 'nis', 'inetorgperson'].map((name) => `include /etc/ldap/schema/${name}.schema`),
 
+      // The flags of an account in Active Directory.
+      "attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )",
       'modulepath /usr/lib/ldap',
       'moduleload back_mdb',
       'moduleload ppolicy',
@@ -112,6 +114,10 @@ export class Slapd {
     this.#run('ldappasswd', ['-s', password, dn]);
   }
 
+  replace(dn: string, attribute: string, value: string): void {
+    this.#run('ldapmodify', [], `dn: ${dn}\nchangetype: modify\nreplace: ${attribute}\n${attribute}: ${value}\n`);
+  }
+
   delete(dn: string): void {
     this.#run('ldapdelete', [dn]);
   }
@@ -122,9 +128,9 @@ export class Slapd {
     return lines.filter((line) => line.startsWith(`${attribute}: `)).map((line) => line.slice(attribute.length + 2));
   }
 
-  #run(program: string, args: readonly string[]): string {
+  #run(program: string, args: readonly string[], input = ''): string {
     const login = ['-x', '-H', this.url, '-D', account.bindDn, '-w', account.passcode];
-    return execFileSync(program, [...login, ...args], { encoding: 'utf8', stdio: 'pipe' });
+    return execFileSync(program, [...login, ...args], { encoding: 'utf8', stdio: 'pipe', input });
   }
 
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {

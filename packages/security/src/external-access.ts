@@ -12,6 +12,10 @@ export interface ExternalIdentity {
   readonly expiresAtMs: number;
 }
 
+export function areSameGroups(a: readonly string[], b: readonly string[]): boolean {
+  return JSON.stringify(a.toSorted()) === JSON.stringify(b.toSorted());
+}
+
 /** The permissions of groups on this node. */
 export interface GroupPermissions {
   readonly generation: number;
@@ -38,6 +42,8 @@ export interface ExternalAccessParts {
   readonly source: { readonly kind: 'ldap' | 'oidc'; readonly realm: string | null };
   /** Returns why the current settings no longer admit the user; null if they do. */
   readonly findRefusal: () => string | null;
+  /** Its groups replace those of the login. */
+  readonly directoryUser?: Pick<ExternalIdentity, 'groups'> | undefined;
   /** Null: the user has logged in with a password. */
   readonly checkToken: CheckToken | null;
 }
@@ -88,7 +94,7 @@ export class ExternalAccess implements Access {
   }
 
   get groups(): readonly string[] {
-    return this.#identity.groups;
+    return (this.#parts.directoryUser ?? this.#identity).groups;
   }
 
   get source(): ExternalAccessParts['source'] {
@@ -120,7 +126,7 @@ export class ExternalAccess implements Access {
   }
 
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
-    const who = { user: this.user, groups: this.#identity.groups, temporaryOwner: temporaryOwner ?? null };
+    const who = { user: this.user, groups: this.groups, temporaryOwner: temporaryOwner ?? null };
     return this.#parts.permissions.denies(who, action, destination);
   }
 
@@ -177,10 +183,10 @@ export class ExternalAccess implements Access {
     }
     if (typeof next === 'string') return next;
     if (next.name !== this.user) return `the token is for user ${next.name}, and this connection for ${this.user}`;
-    const [before, after] = [this.#identity, next].map(({ groups }) => JSON.stringify(groups.toSorted()));
+    const keepsGroups = areSameGroups(this.#identity.groups, next.groups);
     this.#identity = next;
     this.#watch(this.#onExpired);
-    if (before !== after) this.#parts.permissions.recheckSessions();
+    if (!keepsGroups) this.#parts.permissions.recheckSessions();
     return null;
   }
 }

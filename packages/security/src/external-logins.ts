@@ -2,6 +2,8 @@ import type { Admission, ConnectionOrigin } from '@lockstep/core';
 import type { Clock, Logger } from '@lockstep/kernel';
 import type { AlarmCondition } from '@lockstep/node';
 
+import { DirectoryUsers } from './directory-users.ts';
+import type { DirectoryUser, LookupResult } from './directory-users.ts';
 import { ExternalAccess } from './external-access.ts';
 import type { GroupPermissions, ExternalIdentity } from './external-access.ts';
 import { explainMisspelledGroup, findMisspelledGroups } from './group-spellings.ts';
@@ -26,6 +28,8 @@ export type LoginVerdict = ExternalIdentity | LoginRefusal | 'unavailable';
 export interface LoginService {
   /** `login` is empty for a token. */
   check(login: string, passcode: string, trace?: LoginTrace): Promise<LoginVerdict>;
+  /** Asks for a user without a password. */
+  lookUp?(name: string): Promise<LookupResult>;
   /** Contacts all servers, and updates `failures`. */
   probe(): Promise<void>;
   /** Ends the pauses that follow wrong passwords. */
@@ -66,6 +70,8 @@ const issuerUnavailable = 'the keys of the issuer cannot be fetched now: try aga
  * reconnects at once.
  */
 const refusalCacheMs = 5000;
+/** Users with sessions are looked up once in `cache`, but not more often than this. */
+const lookupIntervalMsMin = 60_000;
 const probeIntervalMs = { working: 30_000, failing: 3000 };
 
 /** A service with the settings that it was created from. */
@@ -81,6 +87,10 @@ class Source<Settings> {
 
   async check(login: string, passcode: string, trace?: LoginTrace): Promise<LoginVerdict> {
     return this.#service.check(login, passcode, trace);
+  }
+
+  async lookUp(name: string): Promise<LookupResult> {
+    return (await this.#service.lookUp?.(name)) ?? null;
   }
 
   forgetRefusals(): void {
@@ -116,6 +126,7 @@ export class ExternalLogins {
   readonly #cache = new Map<string, { readonly verdict: ExternalIdentity | LoginRefusal; readonly untilMs: number }>();
   /** The running checks of the directory, by fingerprint. */
   readonly #checks = new Map<string, Promise<unknown>>();
+  readonly #users: DirectoryUsers;
   /** Groups that have been compared with the names in `permissions`. */
   readonly #seenGroups = new Set<string>();
   #rules: SecuritySettings['permissions'] = null;
@@ -140,6 +151,18 @@ export class ExternalLogins {
     this.#hasher = hasher;
     this.#clock = clock;
     this.#queue = new PasswordQueue(clock, defaultPasswordQueueLimits, directoryChecksMax);
+    this.#users = new DirectoryUsers({
+      clock,
+      lookUp: async (name) => {
+        const source = this.#ldap;
+        const result = (await source?.lookUp(name)) ?? null;
+        return source === this.#ldap ? result : null;
+      },
+      onChanged: (name) => {
+        this.#forgetCached(name);
+        permissions.recheckSessions();
+      },
+    });
   }
 
   configure(settings: SecuritySettings): void {
@@ -147,7 +170,9 @@ export class ExternalLogins {
     if (ldap !== this.#ldap) this.#cache.clear();
     this.#ldap = ldap;
     this.#oidc = renewSource(this.#oidc, settings.oidc, (given) => this.#services.oidc(given));
-    this.#realms = realmsOf(settings);
+    const realms = realmsOf(settings);
+    if (realms.ldap !== this.#realms.ldap) this.#users.clear();
+    this.#realms = realms;
     this.#reservedNames = new Set(settings.users.map(({ name }) => foldName(name)));
     this.#rules = settings.permissions;
     this.#seenGroups.clear();
@@ -155,10 +180,15 @@ export class ExternalLogins {
 
   /**
    * Forgets the cached logins of this user, or with null of all users, so that their next login asks the directory.
-   * Open sessions continue.
+   * With null, the users of open sessions are looked up soon.
    */
   forgetLogins(user: string | null): void {
     this.#forgettings++;
+    this.#forgetCached(user);
+    if (user === null) this.#users.makeDue();
+  }
+
+  #forgetCached(user: string | null): void {
     for (const [fingerprint, { verdict }] of this.#cache) {
       if ('name' in verdict && (user === null || verdict.name === user)) this.#cache.delete(fingerprint);
     }
@@ -186,8 +216,9 @@ export class ExternalLogins {
     return this.#queue.failures + this.#refusedTokens;
   }
 
-  /** Call it regularly: it also probes the servers. */
+  /** Call it regularly: it also probes the servers, and looks up the users that have sessions. */
   findAlarms(): readonly AlarmCondition[] {
+    if (this.#ldap !== null) this.#users.checkIfDue(Math.max(this.#ldap.settings.cache, lookupIntervalMsMin));
     const ofDirectory = this.#ldap?.findFailures(this.#clock) ?? [];
     const isDirectoryDown = ofDirectory.length >= new Set(this.#ldap?.settings.servers).size;
     return [
@@ -316,6 +347,7 @@ export class ExternalLogins {
   async #askDirectory(fingerprint: string, login: string, passcode: string): Promise<LoginVerdict> {
     const forgettingsBefore = this.#forgettings;
     const verdict = await this.#ask(() => this.#ldap, login, passcode);
+    if (verdict !== 'unavailable' && 'name' in verdict) this.#users.update(verdict.name, verdict);
     if (verdict === 'unavailable') this.#outages++;
     // If `forgetLogins` was called during the check, an accepted login is not cached: the user may just have been
     // removed.
@@ -355,7 +387,10 @@ export class ExternalLogins {
 
   #enter(kind: Kind, identity: ExternalIdentity): Admission {
     this.#reportMisspelledGroups(identity);
-    return { outcome: 'admitted', access: this.#accessOf(kind, this.#realms[kind], identity) };
+    const realm = this.#realms[kind];
+    if (kind === 'oidc') return { outcome: 'admitted', access: this.#accessOf(kind, realm, identity) };
+    const user = this.#users.enter(identity);
+    return { outcome: 'admitted', access: this.#accessOf(kind, realm, identity, user) };
   }
 
   /**
@@ -367,8 +402,9 @@ export class ExternalLogins {
     return this.#accessOf(kind, current, { name, groups, expiresAtMs: Infinity });
   }
 
-  #accessOf(kind: Kind, realm: string | null, identity: ExternalIdentity): ExternalAccess {
+  #accessOf(kind: Kind, realm: string | null, identity: ExternalIdentity, user?: DirectoryUser): ExternalAccess {
     const findRefusal = (): string | null => {
+      if (user?.isRemoved === true) return `The directory has removed or disabled the user ${identity.name}`;
       if (this.#realms[kind] !== realm) return `The settings of \`${kind}\` have changed: log in again`;
       return this.#findFault(identity) === null
         ? null
@@ -380,7 +416,7 @@ export class ExternalLogins {
     };
     const checkToken = kind === 'oidc' ? checkRenewal : null;
     const parts = { permissions: this.#permissions, clock: this.#clock, findRefusal, checkToken };
-    return new ExternalAccess(identity, { ...parts, source: { kind, realm } });
+    return new ExternalAccess(identity, { ...parts, source: { kind, realm }, directoryUser: user });
   }
 }
 

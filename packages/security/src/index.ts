@@ -9,6 +9,7 @@ export type {
   AdmissionFacts,
   RequestKind,
 } from './decide-admission.ts';
+export type { LookupResult } from './directory-users.ts';
 export type { ExternalIdentity } from './external-access.ts';
 export { foldName } from './external-logins.ts';
 export type { LoginRefusal, LoginService, LoginServices, LoginVerdict } from './external-logins.ts';

@@ -5,6 +5,7 @@ import type { Access, Admission } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 
+import type { LookupResult } from '../src/directory-users.ts';
 import type { LoginService, LoginVerdict } from '../src/external-logins.ts';
 import { NodeSecurity } from '../src/node-security.ts';
 import type { LdapSettings, SecuritySettings } from '../src/security-settings.ts';
@@ -18,6 +19,7 @@ class Bench {
   nowMs = 0;
   readonly checks: ((verdict: LoginVerdict) => void)[] = [];
   readonly answers: Admission[] = [];
+  found: LookupResult = null;
   readonly security: NodeSecurity;
 
   constructor() {
@@ -25,6 +27,7 @@ class Bench {
     const clock = { wallMs: now, monotonicMs: now, setTimer: () => ({ cancel() {} }) } as unknown as Clock;
     const service: LoginService = {
       check: () => new Promise((resolve) => this.checks.push(resolve)),
+      lookUp: async () => this.found,
       probe: async () => {},
       failures: new Map(),
     };
@@ -64,6 +67,23 @@ t.test('many clients of one user cost one check, until the cache runs out', asyn
   bench.nowMs = 60_000;
   await bench.logIn('ann', 'secret');
   t.equal(bench.checks.length, 1);
+});
+
+t.test("a session gets its user's new groups after `cache`, and outlasts a directory that is down", async (t) => {
+  const bench = new Bench();
+  await bench.logIn('ann', 'secret');
+  await bench.answer({ name: 'ann', groups: ['ops'], expiresAtMs: Infinity });
+  const stateAfter = async (ms: number, found: LookupResult): Promise<unknown> => {
+    bench.nowMs += ms;
+    bench.found = found;
+    bench.security.external.findAlarms();
+    await nextTurn();
+    return bench.lastAccess.revoked ?? bench.lastAccess.groups;
+  };
+  t.same(await stateAfter(60_000, null), ['ops']);
+  t.same(await stateAfter(59_999, { groups: ['shop'] }), ['ops']);
+  t.same(await stateAfter(1, { groups: ['shop'] }), ['shop']);
+  t.match(await stateAfter(60_000, 'removed'), /has removed or disabled the user ann/);
 });
 
 t.test('guesses are delayed, however the name is spelled, and other users are not', async (t) => {

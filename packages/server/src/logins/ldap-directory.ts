@@ -8,6 +8,7 @@ import type {
   LoginService,
   LoginTrace,
   LoginVerdict,
+  LookupResult,
 } from '@lockstep/security';
 
 import { describeFailure, exchangeWithin } from './exchange.ts';
@@ -39,7 +40,12 @@ const limitResults: ReadonlySet<number> = new Set([
  * bind only with `ppolicy_use_lockout`.
  */
 const lockAttribute = 'pwdAccountLockedTime';
-const stateAttributes = [...claimAttributes, lockAttribute, ...primaryGroupAttributes];
+/** Its value if an administrator has locked the account. Any other is a lockout, which a stranger can cause. */
+const permanentLock = '000001010000Z';
+/** Active Directory's flags of an account (MS-ADTS §2.2.16). */
+const flagsAttribute = 'userAccountControl';
+const disabledFlag = 2;
+const stateAttributes = [...claimAttributes, lockAttribute, flagsAttribute, ...primaryGroupAttributes];
 
 /** A login at one server. */
 interface Attempt {
@@ -97,6 +103,30 @@ export class LdapDirectory implements LoginService {
       }
     }
     return verdict;
+  }
+
+  /**
+   * Needs the broker's account, because other searches see the groups only with the user's password. A replica may lag,
+   * so a user counts as removed only if no working server has it.
+   */
+  async lookUp(name: string): Promise<LookupResult> {
+    const account = this.#account;
+    if (account === null) return null;
+    const ask = async (connection: LdapConnection): Promise<LookupResult> => {
+      await account.bind(connection);
+      const entry = await this.#findUser(connection, name);
+      if (entry === 'several') return null;
+      if (entry === 'none' || isDisabled(entry)) return 'removed';
+      return { groups: await findGroups(connection, this.#settings, entry, name) };
+    };
+    let result: LookupResult = null;
+    // `probe` reports the servers that fail.
+    for (const server of this.#settings.servers.filter((one) => !this.failures.has(one))) {
+      const answer = await this.#atServer(server, ask).catch(() => null);
+      if (answer === 'removed') result = answer;
+      else if (answer !== null) return answer;
+    }
+    return result;
   }
 
   /** Makes the searches of a login, so that an alarm lasts as long as they fail. */
@@ -275,6 +305,11 @@ export class LdapDirectory implements LoginService {
     this.#log.warn('the directory refuses a login', { login: withoutToken(attempt.login), reason });
     return refuse(attempt, step, reason);
   }
+}
+
+function isDisabled(entry: LdapEntry): boolean {
+  const flags = Number(String(valueOf(entry, flagsAttribute) ?? 0));
+  return (flags & disabledFlag) !== 0 || String(valueOf(entry, lockAttribute)) === permanentLock;
 }
 
 function pass({ trace }: Attempt, step: string, detail: string): void {
