@@ -1,15 +1,15 @@
 import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const demand = 'federation/build/src/demand/network-demand.js';
-const masterLinks = 'federation/build/src/master/master-links.js';
+const demand = 'core/build/src/master/links/demand/network-demand.js';
+const masterLinks = 'core/build/src/master/links/master-links.js';
 const commands = 'core/build/src/state/links/link-commands.js';
 const recovery = 'core/build/src/state/links/link-recovery.js';
-const port = 'core/build/src/master/links/master-link-port.js';
-const incoming = 'core/build/src/master/links/master-incoming-port.js';
+const local = 'core/build/src/master/links/master-link-local.js';
+const incoming = 'core/build/src/master/links/transfers/transfer-writer.js';
 
 /** The last statement before a new master's links begin. */
-const opening = 'port.connect(context.remoteDemand, (message) => unstored.send(message));';
+const opening = 'local.connect(context.remoteDemand, (message) => unstored.send(message));';
 
 const quiet: NetworkChoices = { shape: 'line', faults: [], intervention: null };
 const failOvers: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'kill'], intervention: null };
@@ -44,7 +44,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'an empty broker passes for its former cluster',
     { shape: 'pair', outage: { limit: 'wait', event: 'empty' } },
-    after(port, 'get foundedAs() {', 'return 0;'),
+    after(local, 'get foundedAs() {', 'return 0;'),
   ),
   broken(
     'a collecting queue announces no demand',
@@ -69,7 +69,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'the record of received topic messages is lost with the master',
     { ...failOvers, intervention: 'release' },
-    after(port, 'state.links.changes = changes;', 'state.links.seen.clear();'),
+    after(local, 'state.links.changes = changes;', 'state.links.seen.clear();'),
   ),
   broken('a bound message is given to a local consumer', quiet, {
     file: commands,
@@ -89,7 +89,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'a new master releases bound messages before their series has ended',
     failOvers,
-    after(masterLinks, opening, 'for (const link of [...port.state.boundLinks()]) this.release(link);'),
+    after(masterLinks, opening, 'for (const link of [...local.state.bound.keys()]) this.release(link);'),
   ),
   broken(
     'interests are lost with the master',
@@ -97,12 +97,12 @@ export const networkMutants: readonly NetworkMutant[] = [
     after(
       masterLinks,
       opening,
-      `for (const { broker } of port.state.interests())
-        context.interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
+      `for (const { broker } of local.state.interests.groups())
+        context.interests.endAll(broker, (changes) => local.propose({ type: 'interests', changes }), () => true);`,
     ),
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {
-    file: 'core/build/src/master/links/transfer-admission.js',
+    file: 'core/build/src/master/links/transfers/transfer-admission.js',
     from: 'addressees.includesThisBroker && isTopic(message.destination)',
     to: 'false',
   }),
@@ -112,7 +112,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: 'false',
   }),
   broken('a link that is down ends the interests behind it', outages, {
-    file: 'federation/build/src/routing/interest-synchronizer.js',
+    file: 'core/build/src/master/links/routing/interest-synchronizer.js',
     from: 'return !durable && unreachableMs >= this.#holdMs;',
     to: 'return true;',
   }),
@@ -124,28 +124,28 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'a series continues with a restored broker',
     restores,
-    after('federation/build/src/link/outgoing-messages.js', 'mustEnd(series, peer) {', 'return false;'),
+    after('core/build/src/master/links/protocol/outgoing-messages.js', 'mustEnd(series, peer) {', 'return false;'),
   ),
   broken('a message never returns to a broker on its path', quiet, {
-    file: 'federation/build/src/routing/message-router.js',
+    file: 'core/build/src/master/links/routing/message-router.js',
     from: 'if (visits === 0)',
     to: 'if (visits > 0) return Infinity; else',
   }),
   broken('new credit of a link resumes no queue', quiet, {
-    file: 'federation/build/src/master/demand-exchange.js',
+    file: 'core/build/src/master/links/demand/demand-exchange.js',
     from: 'remoteDemand.resume(creditKey, name);',
     to: '',
   }),
   broken('non-persistent messages overtake those that are being bound', quiet, {
     file: masterLinks,
-    from: 'port.forwards.isBinding(name)',
+    from: 'local.forwards.isBinding(name)',
     to: 'false',
   }),
   broken(
     'a link does not return to the topic messages that it has passed over',
     { ...outages, shape: 'ring' },
     {
-      file: 'federation/build/src/master/forward-cursor.js',
+      file: 'core/build/src/master/links/topics/forward-cursor.js',
       from: 'this.from = Math.min(this.from, first.position);',
       to: ';',
     },
@@ -175,12 +175,12 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: "item.destination, 'acknowledged'",
   }),
   broken('a link drops the mark of a redelivery', quiet, {
-    file: 'core/build/src/master/links/master-outgoing-port.js',
+    file: 'core/build/src/master/links/transfers/transfer-reader.js',
     from: 'const wasReturned = ',
     to: 'const wasReturned = false && ',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
-    file: 'core/build/src/master/links/incoming-unstored.js',
+    file: 'core/build/src/master/links/topics/unstored-messages.js',
     from: 'Math.max(this.#lastStoredPosition, this.#lastInterestPosition)',
     to: 'this.#lastInterestPosition',
   }),

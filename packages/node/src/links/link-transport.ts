@@ -1,6 +1,5 @@
-import type { ForwardedMessage } from '@lockstep/core';
+import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
 import { LinkConnection } from '@lockstep/federation';
-import type { LinkMessage } from '@lockstep/federation';
 import type { Clock, Connection, TurnQueue } from '@lockstep/kernel';
 import { HeartBeats } from '@lockstep/stomp-server';
 
@@ -85,7 +84,8 @@ export function openLinkConnection(
     else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);
     else demandTurns.runNext(pullLarge);
   };
-  // A loss goes before all announcements, because the link binds messages to its connection until it learns of the loss.
+  // A loss goes before all announcements, because the link binds messages to its connection until it learns of the
+  // loss.
   const lost = (reason: string, refused: number | null): void => {
     const report = (): void => {
       demandTurns.spend();
