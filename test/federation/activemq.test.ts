@@ -195,17 +195,23 @@ t.test('copies of a message that patterns get from composite destinations arrive
   }
 });
 
-t.test('a drained map message arrives as JSON, and a text message unchanged', async (t) => {
+t.test('a map message arrives as JSON, and a text message unchanged', async (t) => {
   const sender = await client(t, remote);
   const map = '<map><entry><string>colour</string><string>red</string></entry></map>';
-  await sendBodies(sender, '/queue/maps', [map], 'transformation:jms-map-xml\n');
-  await sendBodies(sender, '/queue/maps', ['text']);
-  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/maps'] });
-  const here = await Collector.of(await local.client(), '/queue/maps');
-  await until('both messages', () => here.messages.length >= 2);
-  t.match(here.bodies, [/^{"map":.*"colour","red"/, 'text']);
-  t.same(
-    here.messages.map(({ headers }) => headers['transformation']),
-    ['jms-map-json', undefined],
-  );
+  const local = await LinkedLockstep.start(t, remote, { duplex: true, drain: ['/queue/maps'] });
+  for (const destination of ['/queue/maps', '/queue/wanted-maps', '/topic/maps']) {
+    const here = await Collector.of(await local.client(), destination);
+    await until('the subscription of the link', async () => {
+      await sendBodies(sender, destination, ['probe']);
+      return here.messages.length > 0;
+    });
+    await sendBodies(sender, destination, [map], 'transformation:jms-map-xml\n');
+    await sendBodies(sender, destination, ['text']);
+    await until('both messages', () => here.bodies.includes('text'));
+    t.match(here.bodies.slice(-2), [/^{"map":.*"colour","red"/, 'text'], destination);
+    t.same(
+      here.messages.slice(-2).map(({ headers }) => headers['transformation']),
+      ['jms-map-json', undefined],
+    );
+  }
 });

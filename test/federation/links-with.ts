@@ -53,7 +53,7 @@ export async function client(t: Test, remote: RestartableServer): Promise<RawCli
 /** Defines the tests for duplex links that apply to every other broker. */
 export function testLinksWith(remote: RestartableServer): void {
   t.test('queue messages pass in both directions, unchanged and in order', async (t) => {
-    const local = await bridgedTo(remote, ['/queue/out', '/queue/in']);
+    const local = await bridgedTo(remote, ['/queue/out', '/queue/in', '/queue/returned']);
     t.teardown(async () => local.stop(!t.passing()));
     const there = await Collector.of(await client(t, remote), '/queue/out');
     const here = await Collector.of(await localClient(local), '/queue/in');
@@ -69,6 +69,16 @@ export function testLinksWith(remote: RestartableServer): void {
     }
     await until('the link to have all receipts', async () => (await linkOf(local))?.bound === 0);
     t.match(await linkOf(local), { state: 'open', handedOver: count, taken: count });
+
+    const failing = await client(t, remote);
+    failing.say('SUBSCRIBE\nid:1\ndestination:/queue/returned\nack:client-individual\nreceipt:open\n\n\0');
+    await failing.receipt('open');
+    failing.say('SEND\ndestination:/queue/returned\n\njob\0');
+    await failing.frame('MESSAGE');
+    const successor = await Collector.of(await localClient(local), '/queue/returned');
+    failing.drop();
+    await until('the returned message', () => successor.messages.length > 0);
+    t.equal(successor.messages[0]!.headers['redelivered'], 'true', 'a message that a consumer has had there is marked');
   });
 
   t.test('SIGKILL of the local master loses no message', async (t) => {

@@ -416,11 +416,12 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     // other copies would keep their places in the prefetch for ever.
     const acknowledges = !isPattern || !isTopicDemand(destination);
     const copies = isPattern && acknowledges ? new QueueCopies(this.#tooLargeCopies) : null;
-    // Names, queue patterns and topic patterns use separate connections: a topic pattern can fill its connection, and
-    // the renewals of a queue pattern can retire its connection. A queue pattern keeps its connection when it is
-    // renewed, so that its messages keep their order.
+    // Queues, topics and the patterns of each use separate connections. A topic pattern can fill its connection, and the
+    // renewals of a queue pattern can retire its connection. A queue's message that ActiveMQ cannot convert ends its
+    // connection, on which topics would miss messages. A queue pattern keeps its connection when it is renewed, so that
+    // its messages keep their order.
     const group = (copies === null ? this.#count : [...this.#wanted.keys()].indexOf(destination)) % this.#groups;
-    const kind = isPattern ? (acknowledges ? 'queues' : 'topics') : 'names';
+    const kind = `${isTopicDemand(destination) ? 'topic' : 'queue'} ${isPattern ? 'patterns' : 'names'}`;
     const key = wanted.isShared ? `${kind} ${group}` : destination;
     const connection = this.#connections.get(key) ?? nextConnection();
     let { prefetch } = wanted;

@@ -125,3 +125,8 @@ t.test('after many renewals, queue patterns move to a new connection, and the ot
   t.same([bench.remote.subscribed.toSorted(), bench.obstacles, bench.remote.failures], [subscribed, [], 0]);
   t.end();
 });
+
+t.test('topics share no connection with queues, whose messages can end it', (t) => {
+  t.equal(linked(['/queue/a', '/queue/b', '/topic/a', '/topic/b']).remote.connections.size, 2);
+  t.end();
+});

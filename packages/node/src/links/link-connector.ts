@@ -119,7 +119,7 @@ export class LinkConnector {
       rabbit: options.product === 'rabbitmq' ? state.queues : null,
       marks: options.product === 'activemq' ? this.#ports.random : null,
       exchanges: new LinkedExchanges(link.exchanges ?? []),
-      converted: link.peer === 'activemq' ? link.drains : [],
+      converts: link.peer === 'activemq',
       listed: [...options.listed, ...link.drains],
       admits: (destination: string) => options.filter.passes(destination) || isDrained(link, destination),
     };

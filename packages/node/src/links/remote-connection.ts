@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
+import { isTopic } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
@@ -41,11 +42,8 @@ export interface RemoteConnectionPorts {
   readonly listed: readonly string[];
   /** Whether the link's settings admit messages for this queue or topic. */
   readonly admits: (destination: string) => boolean;
-  /**
-   * Subscriptions at an ActiveMQ that get map and object messages as JSON. Other subscriptions get such messages
-   * without their content.
-   */
-  readonly converted: readonly string[];
+  /** The remote broker is an ActiveMQ that can send map and object messages as JSON, and otherwise omits their content. */
+  readonly converts: boolean;
 }
 
 /**
@@ -245,7 +243,10 @@ export class RemoteConnection {
       ['x-priority', String(subscriptionPriority)],
     ];
     if (selector !== null) headers.push(['selector', selector]);
-    if (this.#ports.converted.includes(destination)) headers.push(['transformation', 'jms-json']);
+    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. A pattern of
+    // topics would lose the messages of all its other topics, so it asks for no conversion.
+    const isTopicPattern = isTopic(destination) && hasWildcard(destination);
+    if (this.#ports.converts && !isTopicPattern) headers.push(['transformation', 'jms-json']);
     // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
     // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
     // so it requests no receipt.

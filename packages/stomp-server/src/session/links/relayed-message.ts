@@ -24,7 +24,7 @@ import type { Frame, StompVersion } from '../../codec/index.ts';
 /** A message that a client relays from one broker to another, in the form in which the log stores it. */
 export type RelayedMessage = Pick<
   ForwardedMessage,
-  'timestampMs' | 'envelope' | 'headerBlock' | 'body' | 'attributes' | 'deadLetter'
+  'timestampMs' | 'envelope' | 'headerBlock' | 'body' | 'attributes' | 'deadLetter' | 'redelivered'
 >;
 
 const replyTo = new HeaderSearch('reply-to');
@@ -102,6 +102,7 @@ export function readRelayedMessage(
     body: frame.body,
     attributes: readRelayedAttributes(frame, isRabbit, nowMs),
     deadLetter,
+    redelivered: frame.header('redelivered') === 'true',
   };
 }
 
