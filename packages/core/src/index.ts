@@ -309,6 +309,7 @@ export {
 } from './model/destination-figures.ts';
 export type { DestinationFigures, SpaceUsage } from './model/destination-figures.ts';
 export type {
+  DeletionEvent,
   DeletionRequest,
   ManagementFailure,
   ManagementSource,

@@ -36,6 +36,18 @@ export interface DeletionRequest {
   readonly user: string | null;
 }
 
+/** What the audit trail records of a client's `DeletionRequest`. */
+export interface DeletionEvent {
+  readonly action: 'delete';
+  readonly user: string | null;
+  readonly address: string | null;
+  readonly subject: string;
+  readonly host?: string;
+  readonly result: 'done' | 'refused' | 'failed';
+  readonly reason?: string;
+  readonly messages?: number;
+}
+
 /**
  * What the programs need that manage a broker through their messaging connection, on any node. Names are canonical,
  * and the caller checks the permissions. The promises never reject, and each step of a generator fits into a turn.

@@ -89,13 +89,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     forecastLosses: (document) => effects.forecastLosses(document),
   });
   const { imports, comparisons } = createImportServices(parts, linking, hasHost, settings);
-  const management = new ManagementService({
-    ...common,
-    queues: queueAdmin,
-    clients,
-    audit: (event) => options.audit?.(event),
-    addressOf: (session) => runner.sessions.addressOf(session),
-  });
+  const management = createManagement(parts, queueAdmin, clients);
   return {
     work,
     clients,
@@ -153,4 +147,18 @@ function createImportServices(
     sendsRefused: () => broker.master?.admission.diskRefusal ?? null,
   });
   return { imports, comparisons: new ComparisonService({ id: options.broker, broker, log, requests, hasHost }) };
+}
+
+function createManagement(parts: NodeParts, queues: QueueService, clients: ClientService): ManagementService {
+  const { options, log, broker, requests, runner } = parts;
+  return new ManagementService({
+    clock: options.clock,
+    broker,
+    records: log,
+    requests,
+    queues,
+    clients,
+    audit: (event) => options.audit?.(event),
+    addressOf: (session) => runner.sessions.addressOf(session),
+  });
 }

@@ -7,6 +7,7 @@ import {
   splitComposite,
 } from '@lockstep/core';
 import type {
+  DeletionEvent,
   DeletionRequest,
   ManagementFailure,
   ManagementSource,
@@ -36,18 +37,6 @@ import { FollowedNames } from './followed-names.ts';
 import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
 import type { QueueAdminRefusal } from './types.ts';
-
-/** What the audit trail records of a client's `DeletionRequest`. */
-export interface DeletionEvent {
-  readonly action: 'delete';
-  readonly user: string | null;
-  readonly address: string | null;
-  readonly subject: string;
-  readonly host?: string;
-  readonly result: 'done' | 'refused' | 'failed';
-  readonly reason?: string;
-  readonly messages?: number;
-}
 
 export interface ManagementServicePorts {
   readonly clock: Clock;

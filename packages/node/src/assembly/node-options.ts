@@ -1,4 +1,4 @@
-import type { AccessControl } from '@lockstep/core';
+import type { AccessControl, DeletionEvent } from '@lockstep/core';
 import type { StompLimits } from '@lockstep/stomp-server';
 import type {
   Address,
@@ -19,7 +19,6 @@ import type {
 import type { Dial } from '@lockstep/client/connection';
 import type { RaftNode, ReplicatedLogSettings } from '@lockstep/raft-log';
 
-import type { DeletionEvent } from '../admin/management-service.ts';
 import type { AlarmCheck } from '../alarms/types.ts';
 import type { DestinationCatalog } from '../clients/destination-catalog.ts';
 import type { DestinationPolicies } from '../settings/destination-policies.ts';
