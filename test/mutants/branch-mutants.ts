@@ -26,14 +26,13 @@ export const branchMutants: readonly Mutant[] = [
   ),
   broken('XA: a commit returns the acknowledged messages', {
     file: commands,
-    from: "settleHeld(branch.held, 'ack')",
-    to: "settleHeld(branch.held, 'requeue')",
+    from: "#settleHeld(branch, 'ack')",
+    to: "#settleHeld(branch, 'requeue')",
   }),
   broken('XA: a rollback sends the messages', {
     file: commands,
-    from: 'this.#settler.settleHeld(branch.held, outcome);',
-    to: `this.#settler.settleHeld(branch.held, outcome);
-      branch.held = [];
+    from: 'this.#settleHeld(branch, outcome);',
+    to: `this.#settleHeld(branch, outcome);
       this.#branches.sending.add(branch);
       return this.#state.onRareChange?.();`,
   }),
