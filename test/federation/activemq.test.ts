@@ -199,7 +199,7 @@ t.test('a map message arrives as JSON, and a text message unchanged', async (t) 
   const sender = await client(t, remote);
   const map = '<map><entry><string>colour</string><string>red</string></entry></map>';
   const local = await LinkedLockstep.start(t, remote, { duplex: true, drain: ['/queue/maps'] });
-  for (const destination of ['/queue/maps', '/queue/wanted-maps', '/topic/maps']) {
+  for (const destination of ['/queue/maps', '/queue/wanted-maps']) {
     const here = await Collector.of(await local.client(), destination);
     await until('the subscription of the link', async () => {
       await sendBodies(sender, destination, ['probe']);

@@ -243,10 +243,9 @@ export class RemoteConnection {
       ['x-priority', String(subscriptionPriority)],
     ];
     if (selector !== null) headers.push(['selector', selector]);
-    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. A pattern of
-    // topics would lose the messages of all its other topics, so it asks for no conversion.
-    const isTopicPattern = isTopic(destination) && hasWildcard(destination);
-    if (this.#ports.converts && !isTopicPattern) headers.push(['transformation', 'jms-json']);
+    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. All topics of
+    // the connection would lose messages, so a topic asks for no conversion.
+    if (this.#ports.converts && !isTopic(destination)) headers.push(['transformation', 'jms-json']);
     // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
     // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
     // so it requests no receipt.
