@@ -61,7 +61,7 @@ export class BoundSeries<T> {
    * The number that the transfer of a bound message reports as settled. It tells the receiver two things:
    *
    * - The receiver may forget its refusals up to that number. The number lags by one answer, so that the sender can ask
-   *   for the last answer again if a repair has lost it.
+   *   for the last answer again if a repair of its damaged log has lost that answer.
    * - The messages that the receiver refused up to that number were back in their queues when the sender chose this
    *   message, so this message does not overtake them. The number is therefore fixed at the binding, however late and
    *   often the message is sent.

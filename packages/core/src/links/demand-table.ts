@@ -10,15 +10,18 @@ const levelBytes = 256;
 const sharedLevels = 5;
 
 /**
- * One value for each destination and each broker that wants it. A destination can be a pattern.
+ * One value for each destination and each broker that wants it. A destination can be a pattern, in which dots separate
+ * the *levels*, `*` stands for one level, and `>` for the rest.
  *
  * A hub has a million destinations such as `/topic/user.ann.>`, each of which one broker wants. Such a destination
  * takes only one entry of one map: it needs no map of its brokers, and no place in the index of patterns.
  */
 export class DemandTable<T extends { readonly broker: string }> {
+  /** A single value, or the values by broker once a second broker has come. No inner map is empty. */
   readonly #byDestination = new Map<string, T | Map<string, T>>();
-  /** The patterns that are not subtrees: see `isSubtree`. */
+  /** The valid patterns in `#byDestination` that are not subtrees: see `isSubtree`. */
   readonly #patterns = new DestinationIndex<string>();
+  /** The number of subtrees in `#byDestination`. `patternsOf` finds them there by their text. */
   #subtreeCount = 0;
 
   has(destination: string): boolean {
@@ -78,6 +81,7 @@ export class DemandTable<T extends { readonly broker: string }> {
     const wasLast = known instanceof Map ? known.delete(broker) && known.size === 0 : known?.broker === broker;
     if (!wasLast) return;
     this.#byDestination.delete(destination);
+    // Unlike `set`, this does not parse the pattern. An invalid one is not in the index, so deleting it does nothing.
     if (isSubtree(destination)) this.#subtreeCount--;
     else if (hasWildcard(destination)) this.#patterns.delete(destination, destination);
   }
@@ -111,7 +115,7 @@ function subtreesOf(name: string): readonly string[] {
   return subtrees;
 }
 
-/** An invalid pattern matches nothing. */
+/** Whether the destination has a wildcard and is a valid pattern. An invalid pattern matches nothing. */
 function isPattern(destination: string): boolean {
   return hasWildcard(destination) && DestinationPattern.parse(destination) !== undefined;
 }

@@ -30,7 +30,7 @@ export interface ForwardWay {
 
 /** What a link needs to route a message of a forward queue without its record. Immutable. */
 export interface Forward {
-  /** From `ForwardWays.share`. */
+  /** Messages that have come the same way share one object (`ForwardWays.share`). */
   readonly way: ForwardWay;
   /** When the message arrived by a link; 0: it was published here. */
   readonly arrivedMs: number;
@@ -51,8 +51,9 @@ export interface TopicCopy extends ForwardWay, Pick<Forward, 'arrivedMs'> {
 }
 
 /**
- * Topic messages whose numbers a repair has lost get new numbers above this one. Ordinary numbers never get so high, so
- * a receiver does not mistake a renumbered message for one that it has already seen.
+ * The repair of a damaged log can lose the numbers of topic messages. They then get new numbers above this one.
+ * Ordinary numbers never get so high, so a receiver does not mistake a renumbered message for one that it has already
+ * seen.
  */
 export const renumberedFrom: number = 2 ** 48;
 
@@ -102,7 +103,10 @@ export interface ForwardedMessage extends DeliveryHistory {
    * sender.
    */
   readonly path: readonly string[];
-  /** Topic messages: the broker that has numbered the message, as `broker/incarnation`. Else empty. */
+  /**
+   * Topic messages: the broker that has numbered the message, as `broker/incarnation`. Else empty. The *incarnation* is
+   * a number that rises when that broker loses data.
+   */
   readonly origin: string;
   /** Topic messages: the brokers that must receive this copy. Else empty. */
   readonly to: readonly ForwardingTarget[];

@@ -8,8 +8,8 @@ import type { SeriesId } from './series-id.ts';
 const separator = '@';
 
 /**
- * Returns `lyon@shop` for the id `lyon` in the host `shop`, and `lyon@` in the default host. No two pairs of an id and
- * a host have the same result, whatever the id contains.
+ * Returns `lyon@shop` for the id `lyon` in the host `shop`, and `lyon@` in the default host. Such a result is a *hosted
+ * id*. No two pairs of an id and a host have the same result, whatever the id contains.
  */
 export function idInHost(id: string, host: string): string {
   return id + (hostMarkOf(host) || separator);
@@ -30,7 +30,7 @@ export function keyInHost(id: string, host: string): string {
   return host === defaultHost && !isHostedId(id) ? id : idInHost(id, host);
 }
 
-/** Returns a series of another broker as this one stores it. */
+/** Returns the id of another broker's *series*, the numbering of one link's messages, as this broker stores it. */
 export function seriesInHost(id: SeriesId, host: string): SeriesId {
   const link = keyInHost(id.link, host);
   return link === id.link ? id : { ...id, link };

@@ -46,9 +46,9 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly settled: number;
       readonly refusal: TransferRefusal | null;
       /**
-       * The transfer is the sender's next attempt after a refusal, and ends the refusals of its successors
-       * (`ClosedLanes`). Undefined: the sender is a bridge to another product, which marks no retries. The field is not
-       * written to the log.
+       * After a refusal, the receiver also refuses the later messages of that destination, to keep their order
+       * (`ClosedLanes`). True: this transfer is the sender's next attempt, which ends these refusals. Undefined: the
+       * sender is a bridge to another product, which marks no retries. The field is not written to the log.
        */
       readonly isRetry?: boolean | undefined;
       readonly message: M;
@@ -64,12 +64,13 @@ export interface InterestChange {
   readonly interest: RemoteInterest | null;
 }
 
-/** A queue's message to bind. */
+/** A queue's message to bind. `position`: that of its entry in the log, which is the message's id. */
 export interface QueueBinding {
   readonly queue: string;
   readonly position: number;
   /**
-   * The destination or pattern whose credit at the remote broker the message uses; null: the message needs no credit.
+   * The destination or pattern whose *credit* the message uses: the number of messages that the receiver allows the
+   * link to send. Null: the message needs no credit.
    */
   readonly creditKey: string | null;
 }

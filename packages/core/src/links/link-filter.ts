@@ -16,7 +16,9 @@ export interface LinkFilterOptions {
  * `exclude` /topic/news.draft, /topic/news.sport passes, and neither /topic/news.draft nor /queue/jobs does.
  */
 export class LinkFilter {
+  /** The virtual host of the link. A *canonical* name carries a *mark* of its host, and a *plain* name does not. */
   readonly host: string;
+  /** The patterns as they were given, including invalid ones. */
   readonly options: LinkFilterOptions;
   readonly #include: readonly DestinationPattern[];
   readonly #exclude: readonly DestinationPattern[];

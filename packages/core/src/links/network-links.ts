@@ -18,8 +18,8 @@ export interface LinkList {
   /**
    * - `own`: `name` is a link of this broker, and `exits` describes it. Empty `exits` delete the link.
    * - `announced`: `name` is another broker, which has announced its links.
-   * - `inferred`: `name` is another broker, which does not announce its links. They are inferred from the paths of the
-   *   routes that pass it, so their filters are unknown.
+   * - `inferred`: `name` is another broker, which does not announce its links. They are inferred from the paths on
+   *   which the announcements of further brokers have passed it, so their filters are unknown.
    */
   readonly kind: (typeof linkListKinds)[number];
   readonly name: string;
@@ -45,6 +45,7 @@ interface Graph {
   hasFilters: boolean;
 }
 
+/** A broker has one key per host, so its `announced` list and its `inferred` list replace each other. */
 export const linkListKeyOf = ({ kind, name, host }: Omit<LinkList, 'exits'>): string =>
   JSON.stringify(kind === 'own' ? name : [host, name]);
 
@@ -94,6 +95,7 @@ export class NetworkLinks {
     if (!isGone) return true;
     // One of this broker's links is gone. Only the lists of the brokers that the remaining links reach are kept.
     const reached = new Set(this.own.filter(({ exits }) => exits.length > 0));
+    // The loop also visits the lists that it adds.
     for (const { host, exits } of reached)
       for (const next of exits.map(({ peer }) => this.ofBroker(peer, host))) if (next !== undefined) reached.add(next);
     for (const [key, one] of this.#lists) if (!reached.has(one)) this.#lists.delete(key);
@@ -199,6 +201,7 @@ function findLinks(
   const distances = new Map([[broker, 0]]);
   for (const one of near) if (one !== broker) distances.set(one, 1);
   const links: string[] = [];
+  // The loop also visits the brokers that it adds, so it searches breadth first.
   for (const [to, hops] of distances)
     for (const edge of into.get(to) ?? []) {
       const { kind, name } = edge.from;

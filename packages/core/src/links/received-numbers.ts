@@ -3,19 +3,24 @@ import { assert } from '@lockstep/kernel';
 /** A range of numbers, both ends included. */
 export type NumberRange = readonly [first: number, last: number];
 
-/** While no routes are noted (below feature level 6), only this many ranges are kept, and the lowest are forgotten. */
+/**
+ * While no routes are noted, only this many ranges are kept, and the lowest are forgotten. That is the case below
+ * *feature level* 6, the version of the formats that all nodes of this broker support.
+ */
 const rangesMax = 1024;
 /**
  * The ranges that are kept on either side of a route's highest number. This count exceeds the number of messages that a
  * link has in flight by default.
  */
 const nearRanges = 4096;
+/** With more routes than this, the one whose highest number is the lowest is forgotten. */
 const routesMax = 16;
 
 /**
- * The numbers of the topic messages that this broker has received from one origin, as a part of the replicated state.
- * They reveal a message that arrives twice. An origin numbers its messages for this broker consecutively, so one range
- * is usually enough. A forgotten number would be accepted again: a duplicate is better than a loss.
+ * The numbers of the topic messages that this broker has received from one *origin*, the broker at which they were
+ * published. They are a part of the replicated state. They reveal a message that arrives twice. An origin numbers its
+ * messages for this broker consecutively, so one range is usually enough. A forgotten number would be accepted again: a
+ * duplicate is better than a loss.
  *
  * For example, the numbers 1, 2, 3 and 6 are the ranges 1-3 and 6-6. Number 2 is then a duplicate, and 4 is new.
  *

@@ -15,6 +15,7 @@ export function compareStamps(left: DemandStamp, right: DemandStamp): number {
 
 /**
  * An *interest*: another broker's demand for a topic, as this broker's log has it. It outlasts the link to that broker.
+ * *Demand* means that the broker has announced that it wants the messages.
  */
 export interface RemoteInterest {
   /** A topic or a pattern of topics. */
@@ -27,7 +28,7 @@ export interface RemoteInterest {
   readonly durable: boolean;
   /**
    * Only for a durable interest: the brokers between this one and `broker`, the nearest first. Absent: there are none,
-   * or the interest was stored below feature level 7.
+   * or the interest was stored in an older format (below feature level 7).
    */
   readonly via?: readonly string[];
 }

@@ -7,7 +7,7 @@ export interface SeriesId {
   /** The sender. */
   readonly broker: string;
   readonly link: string;
-  /** The broker's incarnation, which changes after each restore, import or fresh start. */
+  /** The sender's *incarnation*: a number that rises with each restore, import or fresh start of that broker. */
   readonly incarnation: number;
   /** Log position of the entry that opened the series. */
   readonly opened: number;

@@ -5,6 +5,7 @@ import type { SeriesId } from './series-id.ts';
 
 /** A message that was sent over a link. */
 export interface Transfer {
+  /** A link gives its messages consecutive numbers, which form a *series*. `number` is the message's number in it. */
   readonly series: SeriesId;
   /** The broker at the other end. */
   readonly broker: string;
@@ -20,7 +21,10 @@ const sharedMax = 16;
 
 type TransferPath = Pick<Transfer, 'series' | 'broker'>;
 
-/** A ring of transfers. It never grows, so the memory that it takes stays constant. */
+/**
+ * A ring of transfers, each with the same index in all three arrays. A null path marks an unused index. The ring never
+ * grows, so the memory that it takes stays constant.
+ */
 class TransferRing {
   readonly positions: Float64Array;
   readonly numbers: Float64Array;
@@ -47,6 +51,7 @@ export class TransferHistory {
   #recentPaths: readonly TransferPath[] = [];
   /** Index of the next entry. It replaces the oldest one when there are `entriesMax`. */
   #next = 0;
+  /** The highest message id whose transfer may have been overwritten or skipped. */
   #forgottenUpTo = 0;
 
   constructor(max: number = entriesMax) {

@@ -31,14 +31,16 @@ export interface RemoteBacklog {
 }
 
 /**
- * Lists the backlog of each broker that is away. A broker is away in a virtual host if no route of that host leads to
- * it, or if an unrelated cluster has connected there under its id.
+ * Lists the backlog of each broker that is away. A broker is away in a virtual host if no link of that host leads to
+ * it, or if an unrelated cluster has connected there under its id. `forwards.kept` has the forward queues of that
+ * second case. An *interest* is the log's note that a broker wants a topic.
  */
 export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonly RemoteBacklog[] {
   const found = new Map<string, RemoteBacklog>();
   const isAway = ({ broker, host }: { broker: string; host: string }): boolean =>
     !demand.isReached(host, broker) || local.forwards.kept.has(forwardQueueIn(host, broker));
   const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
+    // Only brokers that are away come here, so one that is reached has been replaced.
     const isReached = demand.isReached(host, broker);
     const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
     const durableSubscriptions = sum.durableSubscriptions + subscriptions;
@@ -61,7 +63,11 @@ export function countDurable({ byDestination }: InterestGroup): number {
   return count;
 }
 
-/** Returns the topic copies that are bound to the link, and have not taken another route. */
+/**
+ * Returns the topic copies that are bound to the link, and have not taken another route. A *copy* is one topic message
+ * on a link, for the brokers in its `to`. The link's *series* numbers the bound messages: those up to `settled` have
+ * their answers, and those up to `reroutedUpTo` are rerouted.
+ */
 function* reroutableCopies(local: LocalBroker, link: string): Iterable<NonNullable<BoundCopy['forward']>> {
   const bound = local.state.bound.get(link);
   if (bound === undefined) return;
@@ -117,7 +123,10 @@ export function canReroute(local: LocalBroker, demand: NetworkDemand, router: Me
   return false;
 }
 
-/** Purges the broker's forward queues in some virtual hosts, with the messages that are in flight to them. */
+/**
+ * Purges the broker's forward queues in some virtual hosts, with the messages that are in flight to them. `hasHost`
+ * selects the hosts, and `isOpen` tells whether a link is up.
+ */
 export function purgeBacklog(
   local: LocalBroker,
   broker: string,

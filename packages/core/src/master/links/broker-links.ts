@@ -21,9 +21,9 @@ import type { ReplayDelay } from './routing/message-router.ts';
  *   // At the end of the mastership, or to open new links with a new `LocalBroker`; the caller closes the connections:
  *   links.close();
  *
- * A link's name is unique in its broker and survives a fail-over, since messages are bound to it. A link that another
- * broker opens is called `<its broker id>/<its name for the link>` here, because many brokers may use the same name,
- * such as "hub".
+ * A link's name is unique in its broker and survives a fail-over, since the log records under it the messages that wait
+ * for the remote broker's confirmation. A link that another broker opens is called
+ * `<its broker id>/<its name for the link>` here, because many brokers may use the same name, such as "hub".
  */
 
 /**
@@ -49,6 +49,7 @@ export interface ConnectionPort {
 export interface BrokerLinksOptions {
   /** The greatest number of hops between a broker and a consumer that its messages may go to. */
   readonly networkTtl: number;
+  /** How long a message waits here before it returns to a broker that it has passed. */
   readonly replayDelay: ReplayDelay;
   /**
    * How long a topic's messages are kept for a subscriber that can't be reached. Durable subscriptions have no such
@@ -61,11 +62,17 @@ export interface MasterLinksOptions extends BrokerLinksOptions {
   /** This logical broker's id. */
   readonly broker: string;
   readonly random: Random;
-  /** Maximum memory for the demand of other brokers. */
+  /** Maximum memory for the *demand* of other brokers: their announcements of the destinations that they want. */
   readonly demandBytesMax: number;
-  /** Decides whether a link of that virtual host may `renew` the incarnation now, and returns the result. */
+  /**
+   * Decides whether a link of that virtual host may call `renew` now, and returns the result. `renew` raises this
+   * broker's *incarnation*, the number by which other brokers tell its present data from data that it has lost.
+   */
   readonly renewals: { pace(host: string, renew: () => boolean): boolean };
-  /** Marks a header block, so that its message for the queue `A::Q` does not reach the subscribers of `Q`. */
+  /**
+   * Marks the header block of a message for `A::Q`, the queue `Q` qualified by the address `A`, so that the message
+   * does not reach the subscribers of `Q`.
+   */
   readonly markWithheld: (headerBlock: Uint8Array) => Uint8Array;
 }
 
@@ -98,7 +105,7 @@ export interface RemoteCapacity {
   readonly refusedForMs: number | null;
 }
 
-/** A lane whose messages a linked broker refuses. */
+/** A *lane*, the messages of one destination on a link, that waits because the linked broker refuses them. */
 export interface LinkRefusal extends RefusedLane {
   readonly link: string;
   readonly broker: string;

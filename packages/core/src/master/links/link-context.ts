@@ -22,7 +22,7 @@ import { WaitingProposals } from './waiting-proposals.ts';
 export interface LinkContext {
   /** This broker's dispatcher, limits and log. */
   readonly local: LocalBroker;
-  /** This broker's id and incarnation. */
+  /** This broker's id, and its *incarnation*: a number that rises when it loses data. */
   readonly self: LinkedBroker;
   readonly options: MasterLinksOptions;
 
@@ -46,8 +46,9 @@ export interface LinkContext {
   /** Keeps what the links propose in order while the log accepts nothing. */
   readonly proposals: WaitingProposals;
   /**
-   * The series (`BoundSeries`) whose end an operator's release has proposed, which may not be applied yet. A link must
-   * not continue such a series, because messages that it bound after that entry would be stuck.
+   * A link *binds* each message to the next number of its *series* (`BoundSeries`), and a *release* ends that series
+   * without the receiver's answer. These are the series whose end a release has proposed, which may not be applied yet.
+   * A link must not continue such a series, because messages that it bound after that entry would be stuck.
    */
   readonly releasedSeries: WeakSet<object>;
 }

@@ -39,7 +39,8 @@ interface SeriesProposals {
  *   to it to their queues, as redelivered. A value that is too high can only repeat messages. One that is too low would
  *   let a refused message count as confirmed, and lose it.
  *
- * An entry with interests or with a broker's links has no note, and is written twice instead.
+ * Two other entries have no note, and are written twice instead: `interests`, with the topics that other brokers want,
+ * and `route`, with a broker's links.
  */
 export class LinkProposer {
   readonly #ports: MasterPorts;
@@ -82,7 +83,8 @@ export class LinkProposer {
   }
 
   /**
-   * Proposes a *renewal*: this broker takes a later incarnation, above one that a neighbour has reported for it.
+   * Proposes a *renewal*: this broker takes a later incarnation, above one that a neighbour has reported for it. The
+   * *incarnation* is the number by which other brokers tell its present data from data that it has lost.
    *
    * The same kind of entry, `setIncarnation`, also marks the end of a repair, and `LinkRecovery` tells the two apart by
    * whether the entry has a note. So a renewal gets a note that names no series: its link and its numbers are empty.
@@ -110,7 +112,8 @@ export class LinkProposer {
       topics,
     };
     // A settlement without refusals may wait, to share a disk write with other entries. A settlement with refusals must
-    // not wait, because the refused lanes send nothing until their messages are back in their queues.
+    // not wait, because the link sends nothing more of their destinations until the refused messages are back in their
+    // queues.
     const mayWait = entry.type === 'settleSeries' && entry.refused.length === 0;
     const position = proposer.propose([linkCommand(entry, note)], mayWait ? settlementWaitMs : 0);
     if (position === null) return false;
@@ -136,9 +139,9 @@ export class LinkProposer {
   }
 
   /**
-   * Returns the origin and the numbers by which each receiving broker recognizes a repetition of this topic message. If
-   * the forward queues lack the message, the origin is empty and the number 0. Both mean "unknown" to the repair, which
-   * then keeps the values that it has.
+   * Returns the *origin*, the broker that has numbered this topic message, and the numbers by which each receiving
+   * broker recognizes a repetition. If the *forward queues*, in which it waits for these brokers, lack the message, the
+   * origin is empty and the number 0. Both mean "unknown" to the repair, which then keeps the values that it has.
    */
   #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
     const forward = describeForward(this.#ports.state, position, to);

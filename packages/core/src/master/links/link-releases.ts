@@ -10,7 +10,8 @@ const removedCheckMs = 1000;
 /**
  * *Releases* a link: deletes what the log keeps about it. That is its series, with the numbered messages that wait for
  * an answer, and its entry in `NetworkLinks`, which records its peer and its filter. Both outlast the link's connection
- * and its entry in the settings, because the link may return.
+ * and its entry in the settings, because the link may return. An *incoming* link is one that another broker opens, so
+ * the settings here never have it.
  *
  * For example, an operator removes the link to Lyon while 3 messages wait for Lyon's answer. The link stays in the log.
  * `lockstep links release` then returns the 3 messages to their queues, marked as redelivered.
@@ -66,7 +67,8 @@ export class LinkReleases {
     if (!this.#staysKnown(link, series !== null))
       local.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#exchange.announceLinks();
-    // The link may have been the last way that admitted an interest.
+    // The link may have been the last one whose filter admitted a topic that another broker wants (an *interest*). Such
+    // an interest must end.
     interests.recheck();
 
     if (isIncomingLink(link)) this.#endReceivedSeries(link);

@@ -73,6 +73,7 @@ export class LinkRunner {
     const actions: LinkAction<ForwardedMessage>[] = [];
     const { state, peer } = link;
     link.step(input, local.now(), actions);
+    // The link has come up or gone down. It knows its peer only while it is open, so the earlier value may be needed.
     if ((state === 'open') !== (link.state === 'open'))
       this.#outages.update(state === 'open' ? peer : link.peer, link.filter.host);
     if (link.state !== 'open') creditWatch.close(name);
@@ -84,7 +85,8 @@ export class LinkRunner {
     const outbox = this.#context.outboxes.get(name)!;
     const unreadable = outbox.pump();
     if (unreadable === null) return;
-    // A series has no gaps, so the connection can't go on without this message.
+    // The link's messages have consecutive numbers, its *series*. The receiver accepts no gap, so the connection can't
+    // go on without this message.
     const reason = `message ${unreadable} of the series can't be read from the log`;
     outbox.clear();
     this.#connections.close(name, reason);
@@ -108,6 +110,7 @@ export class LinkRunner {
         break;
       case 'propose': {
         const { command } = action;
+        // `takeOver` is the entry that stores or refuses a received message.
         if (command.type === 'takeOver') {
           const message = this.#withinFilter(name, command.message);
           const transfer = message === command.message ? command : { ...command, message };
@@ -120,6 +123,7 @@ export class LinkRunner {
       case 'renewIncarnation':
         this.#renewIncarnation(name, action.known);
         break;
+      // A message that is not stored has arrived.
       case 'passOn': {
         const message = this.#withinFilter(name, action.message);
         // It waits among the proposals, so that it overtakes no stored message that the log has not accepted yet.
@@ -129,7 +133,10 @@ export class LinkRunner {
     }
   }
 
-  /** A message for `A::Q` reaches the subscribers of `Q` only if the link's filter passes `Q`. */
+  /**
+   * `A::Q` is the queue `Q`, qualified by the address `A`. A message for it reaches the subscribers of `Q` only if the
+   * link's filter passes `Q`.
+   */
   #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
     const { linkOptions, options } = this.#context;
     const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;

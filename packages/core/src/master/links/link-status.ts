@@ -5,7 +5,8 @@
  *
  * - It has a *series*: the numbers of the messages that this broker sends. Those without an answer are *bound*.
  * - It has brought a series of the other broker.
- * - `NetworkLinks` has a `LinkList` with its peer and its filter.
+ * - `NetworkLinks` has a `LinkList` with its peer and its *filter*, which limits the destinations that may use the
+ *   link. The list of one of this broker's links has exactly one element in `exits`.
  *
  * For example, Lyon opens its link `hub` to this broker, where it is called `lyon/hub`. After a fail-over here, the new
  * master has no such link until Lyon connects again, and `absentLinks` lists it from the log.
@@ -43,15 +44,18 @@ export function isIncomingLink(name: string): boolean {
 
 /**
  * Returns this broker's name for the link over which a series arrives. It applies only to links that other brokers
- * open. Such a name ends with its virtual host only if a link of another host had the plain name first, so both forms
- * are tried.
+ * open. Such a name is *hosted*, which means that it ends with `@` and its virtual host, only if a link of another host
+ * had the plain name first, so both forms are tried.
  */
 export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link: string) => boolean): string {
   const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
   return isKnown(hosted) || local.state.seriesOf(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
 }
 
-/** The series that arrive over links that other brokers open. */
+/**
+ * The series that arrive over links that other brokers open. A series has its sender's name for the link, so a name
+ * with the separator means that this broker has opened the link.
+ */
 function incomingSeries(local: LocalBroker): readonly SeriesId[] {
   return local.state
     .receivedProgress()
@@ -68,6 +72,7 @@ function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boole
   if (isOtherProduct(peer)) return false;
   return (
     local.forwards.networkLinks.own.some((other) => other.host === host && other.name !== name) ||
+    // Another broker's link may be known only by its series. The last comparison tests that the series is of `host`.
     incomingSeries(local).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
   );
 }
@@ -79,10 +84,11 @@ export function affectsFilters(local: LocalBroker, link: string): boolean {
 }
 
 /**
- * Whether the release of a removed link could lose or repeat a message if the link returns. A release deletes the link
- * from `NetworkLinks`. This broker then knows neither the way over that link nor the link's filter. If another link
- * with a narrower filter is added, messages that wait for the removed link count as stopped on every way, and are
- * dropped. And messages that the removed link's own filter stops would fill the forward queues.
+ * Whether the release of a removed link could lose or repeat a message if the link returns. A *release* ends its
+ * series, and deletes the link from `NetworkLinks`. This broker then knows neither the way over that link nor the
+ * link's filter. If another link with a narrower filter is added, messages that wait for the removed link count as
+ * stopped on every way, and are dropped. And messages that the removed link's own filter stops would fill the *forward
+ * queues*, in which topic messages wait for other brokers.
  */
 export function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
   if (
@@ -185,26 +191,32 @@ export function remoteCapacityFor(
     if (link === undefined) return [];
     return [capacityOver(link.name, broker, link.window.isOpen ? link.freeWindow(nowMs) : 0, false)];
   }
+  // If the queue is declared here and collects topics there, that broker has its own copies of the topics' messages.
   const routes = demand.routesFor(queue).filter(({ route }) => !isDeclared || !isCollecting(route));
   const wanted = routes.map(({ link, broker, route }) => ({
     ...capacityOver(link, broker, links.get(link)?.capacityFor(route.destination, nowMs) ?? 0, false),
     ...(route.want?.selectors && { selectors: route.want.selectors }),
     ...(!isTaking(route) && { room: 0, isPaused: true }),
   }));
+  // A *static* link takes the queue although no consumer behind it has asked for the messages.
   const statics = [...links.values()]
     .filter((link) => link.isStatic(queue))
     .map((link) => capacityOver(link.name, link.details.peer ?? '', link.freeWindow(nowMs), true));
   return [...wanted, ...statics];
 }
 
-/** Lists the lanes whose messages linked brokers refuse. */
+/** Lists the *lanes*, the messages of one destination on a link, that wait because the linked broker refuses them. */
 export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[] {
   return [...links.values()].flatMap((link) =>
     link.lanes.list(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
   );
 }
 
-/** The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. */
+/**
+ * The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. A broker's
+ * *incarnation* rises when it loses data. `since[0]` is the incarnation in which it has asked for a topic. A *twin* is
+ * a second broker with the same id.
+ */
 export function peerStore(
   local: LocalBroker,
   links: Links,

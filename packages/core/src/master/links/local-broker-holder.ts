@@ -30,8 +30,8 @@ export class LocalBrokerHolder {
   open(): LocalBroker | null {
     const { starts, state, proposer } = this.#context;
     if (this.current?.isClosed === true) {
-      // An empty entry gives the new links a position. Their announcements of demand are stamped with it, so
-      // other brokers see them as later than those of the closed links.
+      // This entry changes nothing, and only gives the new links a later `startPosition`. They put that position into
+      // their announcements, so that other brokers prefer these to those of the closed links.
       const position = proposer.propose([linkCommand({ type: 'interests', changes: [] })]);
       if (position === null) return null;
       this.#restartPosition = position;
@@ -39,8 +39,9 @@ export class LocalBrokerHolder {
     }
     const startPosition = this.#restartPosition || starts.startPosition;
     if (startPosition === null || state.applied < startPosition) return null;
-    // An entry of the first master makes the state keep other brokers' numbers by virtual host. That changes their
-    // keys, which must not happen while a link is open.
+    // The state records which messages it has received from other brokers. From an entry of the first master on, the
+    // keys of these records include the virtual host (`separatesHosts`). The keys must not change while a link is open,
+    // so the links wait for that entry.
     if (!state.links.separatesHosts) return null;
     return (this.current ??= new LocalBroker(this.#context, startPosition, this.#steadyMs));
   }

@@ -34,8 +34,9 @@ import { TransferWriter } from './transfers/transfer-writer.ts';
  *   at Lyon   `state`                 shows number 7 as received. The link confirms it.
  *   at Paris  `propose`               logs the confirmation, which deletes the message there.
  *
- * A stored topic message takes `forwards` instead of `binder`, and needs no credit. One that is not stored takes
- * `unstored`, and gets neither a number nor a confirmation.
+ * *Credit* is the number of queue messages that the receiver allows the link to send. To *bind* a message is to log it
+ * with the link's next number. A stored topic message takes `forwards` instead of `binder`, and needs no credit. One
+ * that is not stored takes `unstored`, and gets neither a number nor a confirmation.
  *
  * Invariant: the links act only on what is committed. Proposing tells them only whether the log has accepted an entry,
  * and they see its effect in `state` in a later turn. If the entry is lost with the mastership, the next master
@@ -67,8 +68,9 @@ export class LocalBroker {
   /** The incarnation for which `identify` has proposed a successor; null: it has proposed none. */
   #replacedIncarnation: number | null = null;
   /**
-   * The broker's first incarnation, if this object has proposed it; else 0. It stands in for the `Founding` in the log,
-   * which a new cluster can write only once its feature level has risen.
+   * The broker's first incarnation, if this object has proposed it; else 0. It stands in for the log's note of that
+   * number (`Founding`). A new cluster can write the note only once its *feature level*, the version of the formats
+   * that all its nodes support, has risen.
    */
   #firstIncarnation = 0;
 
@@ -107,6 +109,7 @@ export class LocalBroker {
   close(): void {
     const { state, topicDispatcher } = this.#context;
     this.isClosed = true;
+    // `converted` expires the topic messages that older versions have queued for other brokers. This stops its timer.
     if (this.forwards.converted !== null) this.forwards.converted.isClosed = true;
     this.capacity.close();
     this.demand.close();
@@ -168,6 +171,7 @@ export class LocalBroker {
   /** Proposes an entry about links. False: the log accepts nothing now, and nothing has happened. */
   propose(entry: LinkEntry): boolean {
     if (!this.proposer.propose(entry)) return false;
+    // An *interest* is the log's note that another broker wants a topic.
     const addsInterest = entry.type === 'interests' && entry.changes.some(({ interest }) => interest !== null);
     if (addsInterest) this.unstored.noteInterest(this.#context.proposer.position);
     return true;

@@ -51,7 +51,9 @@ import type { LinkOverflow } from './transfers/link-overflows.ts';
  *
  * *Demand* says that a broker wants a destination, and *credit* how many queue messages it allows a link to send. A
  * message is *bound* from the time when it gets a number in the link's *series* until the receiver's answer is logged.
- * An *interest* is demand for a topic that the log keeps, so that it outlasts the link.
+ * An *interest* is demand for a topic that the log keeps, so that it outlasts the link. The topic's messages then wait
+ * in that broker's *forward queue*, and are its *backlog* while it can't be reached. A link's *window* is the sender's
+ * own limit on unconfirmed messages.
  *
  * Invariant: whatever must survive a fail-over is in the log. The next master builds new links from it.
  */
@@ -130,6 +132,7 @@ export class MasterLinks {
 
     // What the log did not accept in earlier turns goes before all new proposals.
     proposals.retry();
+    // A new master copies the log's interests into `interests` over several turns, because there can be very many.
     if (!interests.hasCopiedAll) interests.copySome();
 
     // The links learn what local clients want and can take, so that their ticks announce it and grant credit.
@@ -185,7 +188,10 @@ export class MasterLinks {
     return Math.max(0, nextMs - local.now());
   }
 
-  /** The broker takes a new incarnation. The caller closes these links and their connections, and opens new ones. */
+  /**
+   * True if the broker takes a new *incarnation*, the number by which others tell its present data from lost data. The
+   * caller closes these links and their connections, and opens new ones.
+   */
   get isOutdated(): boolean {
     return this.#runner.hasRenewedIncarnation;
   }
@@ -256,10 +262,20 @@ export class MasterLinks {
   /**
    * Ends the interests and deletes the messages that `awayBacklogs` counts for the broker. If it returns, its interests
    * begin anew. Returns false if the log accepts no such proposals now.
+   *
+   * In each virtual host, the broker is in one of three situations:
+   *
+   * - It is *away*: no link leads to it. Its interests end, and its whole forward queue is deleted.
+   * - It is *replaced*: it has returned without its data, and `forwards.kept` notes that its queue keeps messages for
+   *   its former subscribers. These messages are deleted, and the interests that it does not announce now end.
+   * - It is reached, and nothing is kept. Nothing changes.
+   *
+   * `isLostIn` is true in the first two.
    */
   discardBacklog(broker: string): boolean {
     const { local, links, demand, interests, replaced, proposals } = this.#context;
-    // Changes of interests take effect in the order of their proposals.
+    // Changes of interests take effect in the order of their proposals, so none may be waiting. `mayRemove` is false
+    // until the log has the entry `beginForwardQueues`, before which no message can be deleted from a forward queue.
     if (!proposals.isEmpty || !local.forwards.mayRemove) return false;
     const reachedHosts = demand.reachedIn(broker);
     const isAwayIn = (host: string): boolean => !reachedHosts.has(host);

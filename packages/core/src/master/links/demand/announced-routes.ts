@@ -23,7 +23,8 @@ export class AnnouncedRoutes {
 
   /**
    * Returns the memory that the routes use now, and what an announcement over `link` would add. `links` is the number
-   * of open links to which this broker passes routes on.
+   * of open links to which this broker passes routes on. An announcement with `isComplete` replaces all routes of its
+   * link. Otherwise `set` adds or replaces routes, and `unset` removes them.
    */
   measure(
     link: string,
@@ -120,8 +121,9 @@ export class AnnouncedRoutes {
   }
 
   /**
-   * The latest route to that broker that has arrived; among equally recent ones, the shortest. Stored routes
-   * (`toStoredRoute`) do not count, because no message can take them.
+   * The latest route to that broker that has arrived; among equally recent ones, the shortest. A *stored route* only
+   * passes on the durable demand of a broker that is away (`toStoredRoute`). It does not count, because no message can
+   * take it.
    */
   findBest(broker: string, destination: string): FoundRoute | undefined {
     let best: FoundRoute | undefined;
@@ -131,6 +133,7 @@ export class AnnouncedRoutes {
   }
 }
 
+/** Negative: `left` is better. `since` orders the changes of the broker's demand, and the link's name breaks a tie. */
 function compareFound(left: FoundRoute, right: FoundRoute): number {
   const order = compareStamps(right.route.since, left.route.since) || comparePaths(left.route.path, right.route.path);
   return order || (left.link < right.link ? -1 : 1);

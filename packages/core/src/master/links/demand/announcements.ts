@@ -43,6 +43,7 @@ export interface AnnouncementProgress {
  *   named.
  */
 export class Announcements implements AnnouncementProgress {
+  /** The destinations of the general route, and of the route for replies, in the virtual host of the link. */
   readonly #presence: string;
   readonly #temporary: string;
   /** What the neighbour knows, by broker and then destination. */
@@ -110,8 +111,9 @@ export class Announcements implements AnnouncementProgress {
   }
 
   /**
-   * Makes later messages on the link wait until this route is announced, unless the neighbour already knows that
-   * demand. Call `markChanged` first.
+   * Raises `awaitedBatch` to the batch that will announce this route, unless the neighbour already knows that demand.
+   * The link holds its later messages until then, so that a reply to one of them finds its subscriber. Call
+   * `markChanged` first.
    */
   awaitRoute(broker: string, destination: string): void {
     if (!this.#announced.get(broker)?.get(destination)?.want) this.#awaitedBatch = this.#batchNumber + 1;
@@ -138,6 +140,7 @@ export class Announcements implements AnnouncementProgress {
     if (this.#isComplete || this.#batch.size > 0 || !mayComplete)
       return brokers.length > 0 ? { isComplete: false, brokers } : null;
     this.#isComplete = true;
+    // `isComplete` tells the neighbour to replace all that it knows, so it fits only an announcement in one part.
     return isFirst ? { isComplete: true, brokers } : { isComplete: false, isLastPart: true, brokers };
   }
 
@@ -210,7 +213,8 @@ export class Announcements implements AnnouncementProgress {
       if (route === known) continue;
       if (route === undefined && known?.want !== null && last?.want === null) {
         // The demand has ended, and this broker has forgotten the route before it could announce that end. The end is
-        // still announced first, because the neighbour would otherwise keep its interest.
+        // still announced first, because the neighbour would otherwise go on keeping the topic's messages for that
+        // broker.
         route = { ...last, path: known!.path };
         this.markChanged(broker, destination);
       }

@@ -15,9 +15,10 @@ const arrayBytes = 160;
 const routeBytes = 8;
 
 /**
- * For each destination, the brokers that want its messages, each with the best of the routes that neighbours have
- * announced. For example, Lyon wants /queue/jobs.a, and Nice the pattern /queue/jobs.>. `routesNamed` /queue/jobs.a
- * then finds Lyon, and `routesFor` both.
+ * For each destination, the brokers that want its messages, each with the best of the *routes* that neighbours have
+ * announced. A route is such a *demand* together with the path to its broker. The caller chooses the best one. For
+ * example, Lyon wants /queue/jobs.a, and Nice the pattern /queue/jobs.>. `routesNamed` /queue/jobs.a then finds Lyon,
+ * and `routesFor` both.
  *
  * A route whose `want` is null says that the demand has ended. Only `has` and `get` see such a route.
  */
@@ -65,6 +66,7 @@ export class BestRoutes {
   }
 }
 
+/** Caches the `except` list of a demand as a set. */
 const exceptSets = new WeakMap<readonly string[], ReadonlySet<string>>();
 
 /** Whether the demand for a pattern leaves this queue out, for example because the queue is paused there. */
@@ -75,6 +77,7 @@ function isExcepted(queue: string, { want }: DemandRoute): boolean {
   return exceptSets.get(names)!.has(queue);
 }
 
+/** `LostRoutes` forgets the earliest losses beyond this number. */
 const routesMax = 1000;
 
 /**
@@ -83,7 +86,7 @@ const routesMax = 1000;
  */
 export class LostRoutes {
   readonly #routes = new BestRoutes();
-  /** The earliest loss first. */
+  /** The same routes as `#routes`, by broker and destination, the earliest loss first. */
   readonly #lost = new Map<string, FoundRoute>();
 
   add(routes: readonly FoundRoute[]): void {

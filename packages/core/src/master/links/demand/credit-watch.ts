@@ -115,6 +115,9 @@ export class CreditWatch {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
     for (const creditKey of takeDue(watched)) {
+      // `freeCapacity` of `totalCapacity` is what local consumers can take now. `queueRoom` is what the queue's limits
+      // admit, and `transitRoom` the same for messages that only pass through. `arriving` messages are proposed to the
+      // log and not applied yet, and `waiting` ones are in the queue without a consumer.
       const { waiting, transitRoom, ...capacity } = this.#capacity.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueRoom } = capacity;
       let hasBacklog = false;
@@ -128,14 +131,17 @@ export class CreditWatch {
       const isEnded = !this.#mayAnnounce(link, creditKey) || (acceptable === 0 && !this.#isWanted(creditKey, peer));
       // The queue's limits hold credit back until some of its messages are gone.
       const isLimited = queueRoom < acceptable || transitRoom < forwardable;
+      // The credit of a busy key may grow when messages leave the queue, so the key must be examined again.
       const isBusy = !isEnded && (acceptable === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
       busy.delete(creditKey);
+      // `markCapacity` names only queues, so a busy pattern must be polled.
       if (arriving > 0 || (isBusy && hasWildcard(creditKey))) polled.add(creditKey);
       else if (isBusy) busy.add(creditKey);
       yield { creditKey, ...capacity, forwardable: Math.min(forwardable, transitRoom), isEnded };
     }
   }
 
+  /** Whether a client here wants the credit key, or a broker whose path does not lead through `peer`. */
   #isWanted(creditKey: string, peer: string): boolean {
     if (this.#demand.localDemand(creditKey) !== null) return true;
     return this.#demand.routesNamed(creditKey).some(({ route }) => this.#demand.isRouteAround(route.path, peer));

@@ -19,8 +19,8 @@ import type { SourceOutages } from '../topics/source-outages.ts';
  *                                                                      queues: the dispatcher
  *
  * *Demand* says that a broker wants a destination, and *credit* how many queue messages it allows a link to send. An
- * *interest* is demand for a topic that the log keeps while the link is down. A broker's *general route* ends its
- * announcement, and lists its links.
+ * *interest* is demand for a topic that the log keeps while the link is down. A broker's *general route*, or
+ * *presence*, ends its announcement, and lists its links.
  *
  * For example, Lyon announces /topic/news and /queue/jobs. The first becomes an entry of the log, from which on the
  * topic's messages are kept for Lyon. The second gives the queue a consumer that stands for the link.
@@ -49,7 +49,10 @@ export class DemandExchange {
     demand.wantReplies(defaultHost);
   }
 
-  /** Call it once all nodes have reported their demand or were given up, and the stored interests are copied. */
+  /**
+   * Lets the announcements have their last part. Call it once all nodes have reported their demand or were given up,
+   * and `interests` has read all interests of the log (`hasCopiedAll`).
+   */
   #complete(): void {
     const { local, demand } = this.#context;
     // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
@@ -68,7 +71,10 @@ export class DemandExchange {
     this.updateStaticQueues(link);
   }
 
-  /** A link's static queues have no announced demand, so the dispatcher learns here that the link has come or gone. */
+  /**
+   * A link's *static* queues use it without announced demand, so the dispatcher learns here that the link has come or
+   * gone.
+   */
   updateStaticQueues({ statics, filter }: BrokerLink): void {
     if (statics.length === 0) return;
     const { host } = filter;
@@ -91,6 +97,7 @@ export class DemandExchange {
   /** Call it after the link itself has handled the message. */
   handleReceived(link: string, message: LinkMessage<ForwardedMessage>): void {
     const { local, creditWatch } = this.#context;
+    // These two carry a stored and a non-stored message, which may have used credit.
     if (message.type === 'handOver' || message.type === 'pass') {
       if (message.creditKey !== null) creditWatch.markReceived(link, message.creditKey);
     } else if (message.type === 'demand') {
@@ -121,12 +128,14 @@ export class DemandExchange {
     for (const destination of local.demand.takeChanged()) {
       const before = demand.localDemand(destination);
       const ofClients = local.demand.demandFor(destination);
+      // A *claim* ranks this broker's exclusive consumer of a queue among those of other brokers.
       const want = demand.claims.withClaim(ofClients, destination, local.now());
       demand.setDemand(destination, want);
       creditWatch.markLocalChange(destination);
       // The queue's exclusive consumer may have moved between a local client and a link.
       const hasOtherClaim = want?.exclusive !== before?.exclusive;
-      // Or this broker has begun or ceased to collect a queue that others collect too.
+      // Or this broker has begun or ceased to *collect* a queue that others collect too. Such a queue gets its own
+      // copies of the messages of some topics, and so does not want those of another broker.
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
       if (hasOtherClaim || hasCollectors) local.binder.handleDemandChange([destination]);
     }
@@ -140,6 +149,8 @@ export class DemandExchange {
     if (local.checksInvariants) for (const change of demanded) demand.checkRoute(change);
 
     this.#forwards.handleDemandChanges(demanded);
+    // The interests of a broker that has returned without its data are kept unchanged for a while. `released` has those
+    // for which that has just ended.
     const released = replaced.update(demanded, local.now());
     const changes = interests.applyChanges(local.now(), released.length === 0 ? demanded : [...demanded, ...released]);
     if (changes.length > 0) proposals.add(() => local.propose({ type: 'interests', changes }));

@@ -23,7 +23,7 @@ const linkShare = 0.8;
  */
 const routeBytes = { topic: 416, queue: 512 } as const;
 const bytesPerLink = { topic: 64, queue: 320 } as const;
-/** A durable interest also becomes a stored route while its broker is away. */
+/** A durable interest costs more, because it is also announced to the neighbours while its broker is away. */
 const interestBytes = { durable: 640, other: 416 } as const;
 const listedNameBytes = 64;
 const bytesPerSelectorCharacter = 16;
@@ -40,6 +40,7 @@ export class RouteCost {
     const characters = want?.selectors?.reduce((sum, selector) => sum + selector.length, 0) ?? 0;
     const filters = [...(want?.filters ?? []), ...(want?.links?.map(({ filter }) => filter) ?? [])];
     const peers = want?.links?.map(({ peer }) => peer) ?? [];
+    // Only a pattern's route has `except`, and only the route to a broker itself has links and filters.
     const listed = want?.except ?? [...peers, ...filters.flatMap(({ include, exclude }) => [...include, ...exclude])];
     const listBytes = listed.reduce((sum, name) => sum + listedNameBytes + nameBytesOf(name), 0);
     const kind = isTopic(destination) ? 'topic' : 'queue';

@@ -76,9 +76,9 @@ export interface LocalDemand {
  */
 export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
-   * Only in a general route: the filters of the links that the route has passed. If a topic passes them all, and the
-   * broker has not announced durable demand for it before this route, the broker does not want that topic any more.
-   * Absent: a broker of version 0.5.0 or older is on the way.
+   * Only in a general route: the filters of the links that the route has passed. A *filter* limits the destinations
+   * that may use a link. If a topic passes them all, and the broker has not announced durable demand for it before this
+   * route, the broker does not want that topic any more. Absent: a broker of version 0.5.0 or older is on the way.
    */
   readonly filters?: readonly LinkFilterOptions[];
   /**
@@ -87,8 +87,9 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
    */
   readonly links?: readonly LinkExit[];
   /**
-   * Only in a general route and in the demand for temporary destinations: the broker's first incarnation
-   * (`LocalBroker.foundedAs`). Absent: it is unknown, or a broker of version 0.6.0 or older is on the way.
+   * Only in a general route and in the demand for temporary destinations: the broker's first *incarnation*, a number
+   * that rises whenever a broker loses data (`LocalBroker.foundedAs`). Absent: it is unknown, or a broker of version
+   * 0.6.0 or older is on the way.
    */
   readonly founded?: number;
   /** Absent: no consumer asks to be exclusive. */
@@ -119,7 +120,7 @@ export interface DemandRoute {
    * end; a queue's route is removed instead.
    */
   readonly want: BrokerDemand | null;
-  /** When the demand began or ended. The later of two announcements wins. */
+  /** The *stamp* [incarnation, mastership, change]: when the demand began or ended. The later of two stamps wins. */
   readonly since: DemandStamp;
   /**
    * The brokers on the path, from the next one to the one with the demand. Never empty; many routes share one array.
@@ -184,6 +185,7 @@ export function completesDemand({ isComplete, isLastPart }: DemandAnnouncement):
   return isComplete || isLastPart === true;
 }
 
+/** Compares what the consumers want. It ignores `filters`, `links` and `founded`, which describe the broker. */
 export function isSameDemand(left: BrokerDemand, right: BrokerDemand): boolean {
   const sameMessages = isSameList(left.selectors, right.selectors) && isSameList(left.except, right.except);
   const sameClaim =

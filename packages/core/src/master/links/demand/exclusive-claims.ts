@@ -13,8 +13,9 @@ interface ClaimedDemand {
 }
 
 /**
- * Decides which broker has the exclusive consumer of a queue. A broker with such a consumer adds a *claim* to the
- * demand that it announces. The highest priority wins, then the earliest claim, then the lowest broker id.
+ * Decides which broker has the exclusive consumer of a queue. A broker with such a consumer adds a *claim* to its
+ * *demand*, the announcement that it wants the queue's messages. The highest priority wins, then the earliest claim,
+ * then the lowest broker id. A *route* is the demand of another broker, with the path to it.
  *
  * For example, Lyon has claimed /queue/jobs at the time 500. A consumer of the same priority subscribes here, where the
  * clock says 400. Its claim gets the time 501, so all brokers go on sending to Lyon.
@@ -25,8 +26,9 @@ interface ClaimedDemand {
 export class ExclusiveClaims {
   readonly #demand: ClaimedDemand;
   /**
-   * After a change of master: the queues whose consumers may be at a node that has not attached yet. Each has this
-   * broker's exclusive claim under the previous master, if a neighbour has reported it.
+   * After a change of master: the queues whose consumers may be at a node that has not *attached* yet, and so has not
+   * reported its consumers. Each has this broker's exclusive claim under the previous master, if a neighbour has
+   * reported it.
    */
   readonly #waiting = new Map<string, ExclusiveClaim | null>();
 
@@ -76,13 +78,16 @@ export class ExclusiveClaims {
     return queues.length === 0 ? null : { broker, queues };
   }
 
-  /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
+  /**
+   * Gives this broker's exclusive consumers the rank that they had under its previous master. A neighbour remembers
+   * their claims (`claimsOf`), and reports them when its link connects again.
+   */
   restoreClaims({ broker, queues }: FormerClaims): void {
     if (broker !== this.#demand.options.broker) return;
     for (const [queue, exclusive] of queues) {
       const want = this.#demand.localDemand(queue);
       if (want === null) continue;
-      // The consumer may be at a silent node.
+      // The consumer may be at a node that has not attached yet.
       const isAwaited = this.#waiting.has(queue);
       if (isAwaited) this.#waiting.set(queue, exclusive);
       if (isAwaited || (want.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs))

@@ -27,7 +27,8 @@ export interface LocalCapacity {
 
 /**
  * Counts how many more messages of a queue or pattern this broker can take from links, which turn that number into
- * credit. Everything is computed on request, apart from the messages that are proposed and not applied yet.
+ * *credit*: the permission for another broker to send that many. Everything is computed on request, apart from the
+ * messages that are proposed and not applied yet.
  *
  * For example, a queue's only consumer has a prefetch of 10 and holds 4 messages, and 2 from a link are in flight in
  * the log. `totalCapacity` is then 10, `freeCapacity` 6, and `arriving` 2.
@@ -84,9 +85,11 @@ export class LocalCapacityTracker {
       let totalCapacity = 0;
       let waiting = found?.list.length ?? 0;
       for (const consumer of this.#context.dispatcher.consumersOf(destination)) {
+        // Consumers that are leaving, or that stand for links, give no capacity.
         if (consumer.isClosing || !consumer.isClient) continue;
         const { window, getsDeliveries, dispatch } = consumer;
         waiting -= window.messages;
+        // Neither does a consumer on *standby*, which waits while another one is the exclusive consumer.
         if (dispatch.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
         // Several queues can share a window. When a shared window gets capacity again, it wakes only the consumers that
@@ -110,6 +113,7 @@ class ArrivingMessages {
   readonly #counts = new Map<string, number>();
   /** In the order of their positions. */
   #messages: { readonly queue: string; readonly position: number }[] = [];
+  /** The index of the first of `#messages` that `#counts` still includes. The earlier ones are applied. */
   #head = 0;
 
   constructor(state: ReplicatedState) {

@@ -12,10 +12,14 @@ import { PatternDemand } from './pattern-demand.ts';
 const unlimitedCredit = null;
 
 /**
- * Tells the links which destinations this broker's clients want. The links ask `takeChanged` in each turn, and then
- * `demandFor` each of the changed destinations. `LocalCapacityTracker` answers how many messages the clients can take.
+ * Tells the links this broker's *demand*: the destinations that its clients want. The links ask `takeChanged` in each
+ * turn, and then `demandFor` each of the changed destinations. `LocalCapacityTracker` answers how many messages the
+ * clients can take.
  *
- * A new master knows the clients of a node only when that node has *attached* to it. Until then, the node is *awaited*.
+ * A new master knows the clients of a node only when that node has *attached* to it. Until then, or until its lease
+ * expires, the node is *awaited*. `isComplete` is false while any node is awaited. `canDispatch` is false only for the
+ * queues whose messages an awaited node may hold, which its *registrations* name. Such a queue can still make *early
+ * deliveries*, of messages that no earlier master can have delivered.
  *
  * Invariant: the demand for a topic or queue does not end only because the master has changed. For example, a topic's
  * only subscriber is at a node that has yet to attach. The demand stays, as *provisional*, and is looked at again when
@@ -35,7 +39,8 @@ export class LocalDemandTracker {
     const { state, dispatcher, connections } = context;
     this.#context = context;
     this.patterns = new PatternDemand(context, (pattern) => this.#changed.add(pattern));
-    // The first `takeChanged` must return everything that may have demand.
+    // The first `takeChanged` must return everything that may have demand. `formerTopics` are the topics that a node's
+    // clients had when the node detached.
     for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const one of state.declarations.all())
@@ -108,25 +113,30 @@ export class LocalDemandTracker {
   }
 
   /**
-   * The credit is the sum of the clients' windows. Demand with the credit 0 makes other brokers send nothing, but keeps
-   * the groups and the exclusive place of the consumers here. `selectors` null: all messages are wanted.
+   * The `credit` is the number of messages that the clients can hold: the sum of their prefetch windows. Demand with
+   * the credit 0 makes other brokers send nothing, but the consumers here keep their message groups and their place as
+   * the exclusive consumer. `selectors` null: all messages are wanted.
    */
   #demandForQueue(destination: string): LocalDemand | null {
-    // A declared queue normally announces no demand. If the queue is bound to a topic, the topic's messages are on this
-    // broker already. Any other declared queue belongs to this broker alone, and is deleted with its messages. The
-    // exception is a queue that only collects topics. Its messages can go to workers at other brokers. If such a worker
-    // disconnects, the messages that remain at its broker must be able to come back here, which needs demand.
+    // A declared queue normally announces no demand. If a subscription has *bound* the queue to a topic, the topic's
+    // messages are on this broker already. Any other declared queue belongs to this broker alone, and is deleted with
+    // its messages.
+    //
+    // The exception is a queue that *only collects* topics: the `topics` of its policy feed it, and it has no other
+    // declaration. Its messages can go to workers at other brokers. If such a worker disconnects, the messages that
+    // remain at its broker must be able to come back here, which needs demand.
     const collects = this.#context.state.declarations.onlyCollects(destination);
     if (this.isDeclared(destination) && !collects) return null;
     if (hasWildcard(destination)) return this.#demandForPattern(destination);
     const all = [...this.#context.dispatcher.consumersOf(destination)];
-    // The consumers that stand for other brokers are no demand of this one.
+    // The consumers that stand for other brokers do not count as demand of this one.
     const active = all.filter(({ isClosing, isClient }) => !isClosing && isClient);
     // A leaving consumer gives no credit. But it keeps the demand alive while other messages must wait for those it
     // holds.
     const consumers = [...active, ...all.filter(isFinishingInOrder)];
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
     const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
+    // The empty selector means that the consumer takes all messages.
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
     const waitsForNode = this.#waitsForNode(destination, !selectors.has(''));
     if (waitsForNode) this.#provisional.add(destination);
@@ -158,14 +168,18 @@ export class LocalDemandTracker {
   /**
    * True if the queue's demand must stand in for the unknown consumers of an awaited node. Such demand selects all
    * messages, and has credit 0. Without it, other brokers would give the groups of that node's consumers to other
-   * consumers. Such demand is not needed if the queue makes early deliveries to a known consumer that has no selector.
+   * consumers. Such demand is not needed if the queue makes early deliveries to a known consumer that has no selector,
+   * because the demand of that consumer selects all messages too. `hasOnlySelectors`: no such consumer is known.
    */
   #waitsForNode(queue: string, hasOnlySelectors: boolean): boolean {
     const { dispatcher } = this.#context;
     return !dispatcher.canDispatch(queue) && (hasOnlySelectors || !dispatcher.deliversEarly(queue));
   }
 
-  /** True if the queue is declared at this broker, for example as bound to a topic, as exclusive, or as a stream. */
+  /**
+   * True if the queue is *declared* here: the log states, for example, that it gets the messages of a topic, is
+   * exclusive, or is a stream.
+   */
   isDeclared(queue: string): boolean {
     return this.#context.state.declarations.keeps(queue);
   }

@@ -24,6 +24,7 @@ import { ExclusiveClaims } from './exclusive-claims.ts';
 export interface NetworkDemandOptions {
   /** This broker's id. */
   readonly broker: string;
+  /** Rises whenever this broker loses data. */
   readonly incarnation: number;
   /** Greater than in every earlier mastership of this incarnation: the position of the log entry that began it. */
   readonly mastership: number;
@@ -44,7 +45,10 @@ interface Neighbour {
   readonly filter: LinkFilter;
   /** null: the neighbour gets no announcements. */
   readonly announcements: Announcements | null;
-  /** A bridge is not told of collecting queues, because it would fetch a second copy of each message. */
+  /**
+   * A *bridge* leads to another product. It is not told of queues that collect the messages of topics, because it would
+   * fetch a second copy of each message.
+   */
   readonly isBridge: boolean;
   /** The most hops of a route that the neighbour gets: the lower `networkTtl` of the two brokers. */
   readonly hopsMax: number;
@@ -81,7 +85,8 @@ export const isQueueDemand = (destination: string): boolean => !isPresence(desti
  *
  * - A *route* is a broker's demand for a destination, with the path to that broker, and a *stamp* that orders its
  *   changes.
- * - A broker's *general route*, or *presence*, says only that it can be reached. It ends the broker's announcement.
+ * - A broker's *general route*, or *presence*, says only that it can be reached. It ends the broker's announcement, and
+ *   lists the *filters* that it has passed, which limit the destinations of each link.
  * - An *interest* is demand for a topic that the log keeps. While its broker is away, it travels as a *stored route*.
  *
  * For example, this is Paris, between Lyon and Nice, and Lyon announces /queue/jobs with the path [lyon].
@@ -146,7 +151,7 @@ export class NetworkDemand {
     this.#setPresence(presenceDestination);
   }
 
-  /** False between `beginIncomplete` and `complete`. */
+  /** Whether this broker knows all of its own demand. False between `beginIncomplete` and `complete`. */
   get isComplete(): boolean {
     return this.#isComplete;
   }
@@ -176,6 +181,8 @@ export class NetworkDemand {
     if (want === null ? wanted === null : wanted !== null && isSameDemand(want, wanted)) return;
     if (want === null) this.endDemand(destination);
     else {
+      // Demand gets a new stamp when it begins. It also gets one when it becomes durable, because durable demand must
+      // not be older than `#presenceSince`. Other changes keep the stamp.
       const since = wanted === null || (want.durable && !wanted.durable) ? this.#nextStamp() : before!.since;
       this.#ended.delete(destination);
       this.#setLocalRoute({ destination, want, since, path: this.#localPath });
@@ -200,6 +207,7 @@ export class NetworkDemand {
     this.#ended.delete(earliest);
     this.#localRoutes.delete(earliest);
     this.#markChanged(this.options.broker, earliest);
+    // The end is no longer announced by name, so a general route with a later stamp must end the interest.
     if (wasDurable && compareStamps(since, this.#presenceSince) > 0) this.#renewPresence();
   }
 
@@ -235,15 +243,15 @@ export class NetworkDemand {
   }
 
   /**
-   * Whether a durable interest has ended, because a complete announcement could have named it and did not (ADR 0045).
-   * Two kinds of announcement count: one from the interest's own broker with a later stamp than the interest, and, for
-   * a passed-on interest, one from the neighbour that passed it on.
+   * Whether a durable interest has ended, because an announcement has reached its general route without naming it (ADR
+   * 0045). Two kinds of announcement count: one from the interest's own broker with a later stamp than the interest,
+   * and, for a passed-on interest, one from the neighbour that passed it on.
    */
   isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
     if (this.#findAdmitting(broker, destination).some((route) => compareStamps(since, route.since) < 0)) return true;
     // Only an interest that has come as a stored route has 0 as the last part of its stamp.
     if (since[2] !== 0 || via.length === 0 || this.#announced.findAll(broker, destination).length > 0) return false;
-    // A neighbour announces its own routes last, so its general route shows that its announcement is complete.
+    // `via[0]` has passed the interest on. It announces its own general route last, so no more routes will follow.
     return this.#findAdmitting(via[0]!, destination).some(({ path }) => path.length === 1);
   }
 
@@ -277,7 +285,7 @@ export class NetworkDemand {
     if (this.#neighbours.delete(link)) this.#removeRoutes(link);
   }
 
-  /** Applies an announcement from the remote end of the link. */
+  /** Applies an announcement from the link's remote end. With its flag `isComplete`, it replaces the link's routes. */
   applyAnnouncement(link: string, { isComplete, brokers }: DemandAnnouncement): void {
     if (!this.#neighbours.has(link)) return;
     if (isComplete) this.#removeRoutes(link);
@@ -381,9 +389,7 @@ export class NetworkDemand {
     return this.#announced.linksTo(broker);
   }
 
-  /**
-   * Whether the links of the virtual host lead to that broker. A neighbour counts when its announcement is complete.
-   */
+  /** Whether the virtual host's links lead to that broker. A neighbour counts once its general route has arrived. */
   isReached(host: string, broker: string): boolean {
     const route = this.findAnyRoute(host, broker)?.route;
     return route !== undefined && (isPresence(route.destination) || route.path.length > 1);
@@ -522,6 +528,8 @@ export class NetworkDemand {
   }
 
   #markChanged(broker: string, destination: string, route?: DemandRoute): void {
+    // A subscription to a topic must reach the neighbour before the link's later messages, or a reply to one of them
+    // could find no subscriber. `awaitRoute` makes these messages wait for the announcement.
     const isSubscribed = route !== undefined && route.want !== null && isTopicDemand(destination);
     const neighbours = broker === this.options.broker ? this.#neighbours : this.#relayedTo;
     for (const neighbour of neighbours.values()) {
@@ -561,7 +569,8 @@ export class NetworkDemand {
   }
 
   /**
-   * Returns the route as this broker announces it to its neighbours. `link`: the link over which the route has arrived.
+   * Returns the route as this broker announces it to its neighbours. `link`: the open link over which the route has
+   * arrived. It is undefined only for a stored route, which has no `filters`.
    */
   #forwardRoute(route: DemandRoute, link: string | undefined): DemandRoute {
     const known = this.#forwardedRoutes.get(route);

@@ -12,15 +12,19 @@ interface Subscribed {
   readonly pattern: DestinationPattern | undefined;
   /** The matching queues that may still hold messages from other brokers for the subscribers. */
   readonly queuesWithTransfers: Set<string>;
-  /** The matching queues that are paused or declared, and so take no messages from other brokers. */
+  /**
+   * The matching queues that take no messages from other brokers. They are paused, or *declared*: the log states, for
+   * example, that they are exclusive or bound to a topic.
+   */
   readonly except: Set<string>;
   /** The names that may still have to be added to `except`; null: `except` is complete. */
   search: Iterator<string | null> | null;
 }
 
 /**
- * The demand and the capacity of this broker's subscribers to patterns of queues, such as `/queue/orders.>`. A `text`
- * is such a pattern, and the nodes count its subscribers in `EdgeConnection.topics`, like those of a topic.
+ * The demand and the capacity of this broker's subscribers to patterns of queues, such as `/queue/orders.>`. *Demand*
+ * tells other brokers that these subscribers want messages, and *capacity* is how many they can take now. A `text` is
+ * such a pattern, and the nodes count its subscribers in `EdgeConnection.topics`, like those of a topic.
  *
  * A pattern's demand lists the matching queues that other brokers must not send to (`except`). A new pattern needs a
  * search through all queues for that list, which can take many turns. Invariant: a pattern has no demand before its
@@ -126,6 +130,7 @@ export class PatternDemand {
         consumer.window.hasCapacity &&
         !consumer.dispatch.exclusive.isStandby(consumer),
     );
+    // A client is idle if it could receive a message now. `isDispatching`: the dispatcher has not finished its search.
     const isPassedOver = queue.paused || (hasIdleClient && !dispatcher.isDispatching(name));
     return isPassedOver ? dispatcher.countConsumers(name).inFlight : queue.list.length;
   }

@@ -16,6 +16,7 @@ export function checkAction<M>(action: LinkAction<M>, store: LinkStore<M>): void
     const series = store.bound();
     assert(series !== null && compareSeries(series.id, action.series) === 0, 'a transfer is of the committed series');
     assert(series.at(action.number) !== undefined, 'only a bound message is transferred');
+    // `settled` is the last number whose answer the sender has committed. The receiver may forget refusals up to it.
     assert(action.settled <= series.settled, 'the receiver keeps its refusals until they are committed here');
   }
   if (action.type !== 'send') return;

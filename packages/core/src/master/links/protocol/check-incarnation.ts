@@ -15,9 +15,10 @@ const riseMax = 2 ** 51;
  * Checks whether a message shows that the remote broker knows a later incarnation of this broker than `self`. If so,
  * it appends the request for a new incarnation to `out`, and returns the fault with which the connection ends.
  *
- * A broker takes its incarnation from its clock. For example, Lyon had the incarnation 2000, and is restored on a
- * machine whose clock says 1500. Paris would ignore all that Lyon sends under 1500 as outdated. Lyon finds the 2000 in
- * a message from Paris, takes an incarnation above it, and connects again.
+ * A broker's *incarnation* is a number that must rise whenever the broker loses data. It takes that number from its
+ * clock. For example, Lyon had the incarnation 2000, and is restored on a machine whose clock says 1500. Paris would
+ * ignore all that Lyon sends under 1500 as outdated. Lyon finds the 2000 in a message from Paris, takes an incarnation
+ * above it, and connects again.
  */
 export function checkIncarnation<M>(
   self: LinkedBroker,
@@ -34,6 +35,7 @@ export function checkIncarnation<M>(
 
 /** Returns the incarnation of this broker that the message names; 0: it names none. */
 function reportedIncarnation<M>(message: LinkMessage<M>): number {
+  // `progress` describes messages that this broker has sent, so its `id` has an incarnation of this broker.
   if (message.type === 'progress') return message.progress.id.incarnation;
   if (message.type === 'begin' || message.type === 'end') return message.laterIncarnation ?? 0;
   return 0;

@@ -28,10 +28,13 @@ export interface RefusedLane extends Lane {
 
 /** The transfers of the link that have no committed answer yet. */
 export interface OpenTransfers {
-  /** Identifies the series that the numbers belong to. */
+  /** Identifies the *series*: the consecutive numbers that the link gives to its messages. */
   readonly series: object;
+  /** The transfers up to this number are *settled*: the receiver's answer for them is committed here. */
   readonly settled: number;
-  /** The highest number that a message already chosen by the link has, or will get. */
+  /**
+   * The highest number that a *chosen* message has or will get. The link chooses a message before the log numbers it.
+   */
   readonly last: number;
 }
 
@@ -53,20 +56,29 @@ const crowdedFrom = 25_000;
 
 const noHolds: readonly Hold[] = [];
 
+/** The state of a lane that was refused lately. The lane is *held*, and sends nothing, while `left` is 0. */
 interface Hold extends Lane {
   /** The topics and patterns of a shared lane; null: the lane has one destination. */
   readonly topics: readonly string[] | null;
   /** The destination of the message whose refusal has last stopped the lane. */
   refusedDestination: string;
-  /** The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. */
+  /**
+   * The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. Infinity: the lane
+   * sends without rounds.
+   */
   round: number;
   /** How many messages of the present round the link has not chosen yet. */
   left: number;
   /** The size of the round after the retry. */
   resumedRound: number;
-  /** The length of the last pause; 0: only copies for several brokers were refused. */
+  /**
+   * The length of the last pause; 0: only *copies* for several brokers were refused, each a single transfer of a topic
+   * message that is in the lanes of all these brokers.
+   */
   pauseMs: number;
+  /** When the pause ends, or has ended. */
   retryMs: number;
+  /** The time of the last refusal. */
   refusedMs: number;
   readonly pace: LanePace;
   /** The refusal that has stopped the lane, until its pause is chosen; null: there is none. */
@@ -109,7 +121,11 @@ export class HeldLanes {
   /** When `advance` is due even if no transfer is settled; Infinity: no lane is held. */
   dueMs: number = Infinity;
 
-  /** `roundMax`: once a lane's round would exceed this many messages, the lane sends without rounds. */
+  /**
+   * `pause`: the usual first pause (`ms`), and the longest one (`msMax`). `roundMax`: once a lane's round would exceed
+   * this many messages, the lane sends without rounds. With 0 it never has rounds, and each refusal counts as that of a
+   * retry.
+   */
   constructor(pause: ReconnectDelay, roundMax: number) {
     this.#pause = pause;
     this.#roundMax = roundMax;
@@ -148,6 +164,7 @@ export class HeldLanes {
     // need no long pause.
     if (isOnlyAddressee) hold.refusal = { atMs: nowMs, wasRetry };
     else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
+    // After its retry, the lane goes on with half of the round that was refused.
     if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
     // `advance` chooses the pause when it knows how many messages were stored.
     hold.retryMs = nowMs + (isOnlyAddressee ? this.#pause.ms : hold.pauseMs);
@@ -205,7 +222,8 @@ export class HeldLanes {
     for (const hold of this.#stopped) this.#settling.set(hold, transfers);
     this.#stopped.clear();
     for (const [hold, awaited] of this.#settling) {
-      // A chosen message that was gone before its binding gets no number, so `last` can fall.
+      // The holds are in the order in which they have stopped, so the first one that must wait ends the loop. A chosen
+      // message that was gone before the log numbered it gets no number, so `last` can fall.
       if (awaited.series === transfers.series && transfers.settled < Math.min(awaited.last, transfers.last)) break;
       this.#settling.delete(hold);
       choosePause(hold);

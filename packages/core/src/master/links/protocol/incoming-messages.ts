@@ -114,7 +114,10 @@ export class IncomingMessages<M> {
     if (creditKey !== null) this.#granted.countReceived(creditKey);
   }
 
-  /** Grants credit for these destinations and patterns. */
+  /**
+   * Grants credit for these destinations and patterns. A `grant` has the new limits, as totals of messages.
+   * `closeCredit` names those that nobody wants any more.
+   */
   grantCredit(available: Iterable<ReceiverCapacity>, out: LinkAction<M>[]): void {
     const limits: [string, number][] = [];
     const creditKeys: string[] = [];
@@ -146,6 +149,7 @@ export class IncomingMessages<M> {
       const shared = this.#store.sharedRefusals(progress.id, refused);
       out.push({ type: 'send', message: shared.length === 0 ? taken : { ...taken, shared } });
     } else if (nowMs >= this.nextMs) {
+      // The proposals count as lost. `progress` makes the sender repeat all transfers after `received`.
       this.#proposedUpTo = progress.received;
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, stalledMsMax);
       out.push({ type: 'send', message: { type: 'progress', progress } });
@@ -165,6 +169,10 @@ export class IncomingMessages<M> {
     return this.#series !== null && this.#proposedUpTo > this.#confirmedUpTo;
   }
 
+  /**
+   * Replies once the log has that series, or a later one of the same link. Only the series itself is opened, and only
+   * if it has not ended.
+   */
   #answerBegin(series: SeriesId, out: LinkAction<M>[]): void {
     const progress = this.#store.received(receivedSeriesKey(series));
     if (progress === undefined || compareSeries(progress.id, series) < 0) return;
@@ -174,6 +182,7 @@ export class IncomingMessages<M> {
     out.push({ type: 'send', message: { type: 'progress', progress } });
   }
 
+  /** Replies once the log has ended that series, or has a later one of the same link. */
   #answerEnd(series: SeriesId, out: LinkAction<M>[]): void {
     const progress = this.#store.received(receivedSeriesKey(series));
     if (progress === undefined) return;

@@ -3,6 +3,10 @@
  * sender to transfer. It is counted separately for each *credit key*: the queue or pattern of the receiver's demand.
  * Topic messages need no credit.
  *
+ * Before the link sends a message, the master *binds* it: it proposes an entry of the log that gives the message the
+ * next number of the link's *series*. The message *reserves* its credit until that entry is committed, and *spends* it
+ * when it is sent.
+ *
  * For example, the receiver grants the limit 10 for /queue/jobs. The link has sent 6 messages, and the master is
  * binding 1 more, so the credit is 3. A later grant of the limit 15 raises it to 8.
  */
@@ -50,7 +54,10 @@ export class LinkCredit {
     if (known !== undefined) known.reserved++;
   }
 
-  /** Drops the reservations of the previous series: its remaining proposals do not reach the new one. */
+  /**
+   * Drops all reservations when the link begins to send in a series. Bindings that were proposed for the previous
+   * series take no effect in this one.
+   */
   clearReservations(): void {
     this.#reserved = 0;
     for (const known of this.#byKey.values()) known.reserved = 0;
@@ -95,13 +102,15 @@ const extraMax = 4000;
 
 /** State of one destination or pattern, in messages since the connection began. */
 interface KeyCredit {
+  /** The last limit that was granted. */
   limit: number;
   received: number;
   /** Credit beyond the clients' capacity, which keeps them busy while more messages travel. */
   extra: number;
   /**
-   * The sample by which `extra` is adjusted. `from`: messages in the log when it began; `to`: the limit granted then;
-   * `settled`: messages that clients had settled then; `isShort`: clients have had to wait for messages since.
+   * A *sample* is the time in which the credit that was granted at its start is used up. `extra` is adjusted at its
+   * end. `from`: messages in the log when it began; `to`: the limit granted then; `settled`: messages that clients had
+   * *settled*, or finished, then; `isShort`: clients have had to wait for messages since.
    */
   sample: { readonly from: number; readonly to: number; readonly settled: number; isShort: boolean };
 }
@@ -148,9 +157,12 @@ export class GrantedCredit {
     // The stored messages that the clients have finished. A consumer that the dispatcher does not serve yet has no free
     // capacity although it holds no messages, so the difference can be negative.
     const settled = Math.max(0, stored - (totalCapacity - freeCapacity));
+    // `freeCapacity` is what remains after all local messages are delivered. If half of the capacity is still free
+    // although the clients have settled more messages, they work faster than messages arrive. That counts as waiting.
     if (totalCapacity > 0 && freeCapacity * 2 >= totalCapacity && settled > known.sample.settled)
       known.sample.isShort = true;
     const isSampleOver = adjustExtra(known, stored, totalCapacity);
+    // Clients without free capacity do not wait for messages, so they get no `extra`.
     const acceptable = freeCapacity + forwardable + (freeCapacity > 0 ? known.extra : 0);
     const credit = Math.max(0, Math.min(acceptable, queueRoom) - arriving);
     const limit = known.received + credit;
@@ -168,6 +180,9 @@ export class GrantedCredit {
  */
 function adjustExtra(known: KeyCredit, stored: number, totalCapacity: number): boolean {
   const { sample } = known;
+  // A sample that began without unused credit must still see one more message. Otherwise each call would end a sample,
+  // and halve `extra`. The exception is `stored` 0: the empty first sample ends at once, so that the next one has the
+  // first limit.
   if (stored < sample.to || (stored === sample.from && stored > 0)) return false;
   known.extra = sample.isShort
     ? Math.min(Math.max(totalCapacity, known.extra * 2), extraMax)

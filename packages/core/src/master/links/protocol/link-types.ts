@@ -3,7 +3,8 @@
  *
  * The receiving broker *announces* its *demand*, the destinations that it wants. The sender *binds* a message to the
  * link: it logs it with the next number of the link's *series*, and keeps it until the receiver confirms that number. A
- * *lane* is the messages of one destination, which wait together after a refusal.
+ * *lane* is the messages of one destination, which wait together after a refusal. A broker's *incarnation* is a number
+ * that rises when it loses data.
  */
 import type { LinkFilter } from '../../../links/link-filter.ts';
 import type { LinkedBroker } from '../../../links/series-id.ts';
@@ -44,7 +45,10 @@ export interface LinkOptions {
    * The time between two announcements, or two parts of one. A new announcement goes sooner if messages wait for it.
    */
   readonly announceEveryMs: number;
-  /** Most routes in one announcement, because both masters handle it in one turn of the event loop. */
+  /**
+   * Most *routes* in one announcement, because both masters handle it in one turn of the event loop. A route is the
+   * demand of one broker for one destination.
+   */
   readonly announcedRoutesMax: number;
   /** After the link has been down for this long, its topic messages also take another route, if there is one. */
   readonly rerouteAfterMs: number;

@@ -35,6 +35,14 @@ import type { SendWindow } from './send-window.ts';
  * as its *window*, its own limit on unconfirmed messages, is free. If Lyon refuses one, the *lane* of that destination
  * pauses, and the others go on.
  *
+ * - Demand says that a broker wants a destination. A *route* is demand with the path to that broker.
+ * - A message is first *chosen* for the link, and *reserves* its credit and its place in the window. The log then binds
+ *   it: it gives it the next number of the series. The link sends it after that commit, and the message is *settled*
+ *   when the receiver's answer is committed too.
+ * - After its pause, a lane sends in *rounds* of 1, 2, 4 and more messages, and waits for the answers after each. It is
+ *   *held* while it may send nothing.
+ * - A *bridge* plays the remote end of a link to another product.
+ *
  * Invariants:
  *
  * - The link is `open` exactly while `#peer` is set, and only then are routes over it known.
@@ -56,10 +64,14 @@ export class Link<M> implements LinkCapacity {
   /** The time of the last `step`. */
   #nowMs: number;
   #state: LinkPhase = 'waiting';
+  /** The remote broker's hello on this connection. */
   #peer: LinkHello | null = null;
   /** The broker that has last sent a hello, for operators. */
   #lastPeer: string | null = null;
-  /** The remote broker's exclusive consumers when the link last broke. The next hello reminds it of them. */
+  /**
+   * The *claims* of the remote broker when the link last broke, which rank its exclusive consumers among those of other
+   * brokers. The next hello reminds it of them, because a new master there does not know them.
+   */
   #formerClaims: FormerClaims | null = null;
   /** When a waiting link connects again. */
   #retryMs = 0;
@@ -105,6 +117,7 @@ export class Link<M> implements LinkCapacity {
     return this.#peer?.broker ?? '';
   }
 
+  /** The remote broker's *incarnation*, a number that rises when it loses data; 0 before its hello. */
   get peerIncarnation(): number {
     return this.#peer?.incarnation ?? 0;
   }
@@ -268,6 +281,7 @@ export class Link<M> implements LinkCapacity {
         this.#tick(nowMs, out);
         break;
       case 'announce':
+        // A large announcement that is being sent in parts keeps its pace. Only a new one goes early.
         if (this.#demand.progressOf(this.name)?.isWithinBatch === false) this.#sendAnnouncement(nowMs, out);
         break;
       case 'pause':
@@ -313,8 +327,8 @@ export class Link<M> implements LinkCapacity {
   #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
-    // Remembers the remote broker's claims for the next hello. If the connection has ended before that broker's demand
-    // arrived, the claims from the connection before it stay.
+    // Remembers the remote broker's claims for the next hello. The route for `presenceIn` is the last one that it
+    // announces. If the connection has ended before that route, the claims from the connection before it stay.
     const { host } = this.#options.filter;
     if (this.#demand.findRoute(presenceIn(host), this.peer))
       this.#formerClaims = this.#demand.claims.claimsOf(this.peer, host);
@@ -354,10 +368,13 @@ export class Link<M> implements LinkCapacity {
   #advanceLanes(nowMs: number): void {
     const series = this.#store.bound();
     if (series === null) return;
-    // Both counts can miss chosen messages, so the larger one applies. The reservations miss the bindings of an earlier
-    // connection, and `countBinding` misses those that the log has not accepted yet.
+    // `last` is the number that the last chosen message will get. Two counts tell how many chosen messages have no
+    // number yet. Each can miss some, so the larger one applies. The reservations begin anew with each connection, so
+    // they miss the bindings of an earlier one. `countBinding` counts the bindings in flight in the log, so it misses
+    // those that the log has not accepted yet.
     const last = series.last + Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
     for (const lane of this.lanes.advance({ series, settled: series.settled, last }, nowMs)) {
+      // A queue's lane is `unaddressed`. A topic's lane names the broker that its messages are for.
       if (lane.addressee === unaddressed) this.#resumed.push(lane.destination);
       else this.#released.push(lane);
     }
@@ -380,7 +397,10 @@ export class Link<M> implements LinkCapacity {
     return this.#options.takes && this.#peer?.sends === true;
   }
 
-  /** A bridge would mistake incomplete demand for all of the demand. */
+  /**
+   * The demand is incomplete while a new master does not know the consumers of all its nodes. A bridge would mistake
+   * incomplete demand for all of the demand.
+   */
   get #mayAnnounce(): boolean {
     return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.isBridge !== true);
   }
@@ -405,8 +425,10 @@ export class Link<M> implements LinkCapacity {
   }
 
   #acceptHello(hello: LinkHello, nowMs: number, out: LinkAction<M>[]): void {
+    // A *hosted id* contains `@`. This broker uses that form for its own keys (`lyon@shop`), so no broker may have it.
     if (isHostedId(hello.broker)) return this.#fail('protocol', nowMs, out);
     if (hello.broker === this.#options.self.broker) return this.#fail('same-id', nowMs, out);
+    // A *twin* has the same id as the broker behind another link, but a different incarnation.
     if (this.#store.isTwin(hello)) return this.#fail('twin', nowMs, out);
     this.#lastPeer = hello.broker;
     if (hello.isTooOld === true) return this.#fail('too-old', nowMs, out);
@@ -444,6 +466,7 @@ export class Link<M> implements LinkCapacity {
     }
     for (const { number, reason } of refused) {
       const message = this.#store.bound()?.at(number);
+      // `destination` is the reason for a lack of room. The answers up to `takenUpTo` were handled before.
       if (reason === 'destination' && message !== undefined && number > this.#outgoing.takenUpTo)
         this.lanes.noteRefusal(message.destination, addresseesOf(message), nowMs, sharedByNumber.get(number));
     }
@@ -462,9 +485,14 @@ export class Link<M> implements LinkCapacity {
         // The link starts to send as soon as the first part of the demand arrives. Transient messages are dropped until
         // it starts, so it does not wait for the last part. Bound messages whose demand is not in that part return to
         // their queues.
+        //
+        // An announcement with `isComplete` has all demand in one message, and replaces the earlier ones. If it is not
+        // the first, `start` runs again: it checks whether the bound messages are still wanted, and then continues or
+        // ends the series.
         if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
           this.#outgoing.start(this.#store.receiverOf(peer), out);
         this.#hasRemoteDemand = true;
+        // True for `isComplete`, and also for the last part of a first announcement that was divided.
         if (completesDemand(message.announcement)) this.#hasAllRemoteDemand = true;
         return null;
       case 'grant':

@@ -33,18 +33,18 @@ export interface LinkHello {
   /** This side runs a version before 0.9.0, and is refused. Only the reader of the wire sets it. */
   readonly isTooOld?: true;
   /**
-   * This side is the bridge to another product. It gets the demand in one announcement, without that of collecting
-   * queues, and marks no retries. The field is never on the wire.
+   * This side is the bridge to another product. It gets the demand in one announcement, without that of queues that
+   * collect the messages of topics, and marks no retries. The field is never on the wire.
    */
   readonly isBridge?: true;
-  /** This side drops routes with more hops, so the other side need not announce them. Absent for a bridge. */
+  /** This side ignores demand from more hops away, so the other side need not announce it. Absent for a bridge. */
   readonly networkTtl?: number;
   /**
-   * The claims that the other side's exclusive consumers had when the link last broke. A new master there does not know
-   * them.
+   * The *claims* that the other side's exclusive consumers had when the link last broke, which rank them among those of
+   * other brokers. A new master there does not know them.
    */
   readonly formerClaims?: FormerClaims;
-  /** The filter of a duplex link, from the connecting side. Absent: everything passes. */
+  /** The filter of a *duplex* link, which sends both ways, from the connecting side. Absent: everything passes. */
   readonly filter?: LinkFilterOptions;
   /** The limits of a duplex link, from the connecting side. Absent: it has none. */
   readonly bytesPerSecondMax?: number;

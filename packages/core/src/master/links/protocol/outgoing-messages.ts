@@ -17,7 +17,7 @@ import { SendWindow } from './send-window.ts';
 export interface BoundMessage {
   readonly destination: string;
   readonly position: number;
-  /** The destination or pattern whose credit the message uses, as `MessageRouter` chose it; null: none. */
+  /** The destination or pattern whose *credit*, the receiver's permission to send, the message uses; null: none. */
   readonly creditKey: string | null;
   /** Size of header block and body. */
   readonly size?: number;
@@ -25,7 +25,10 @@ export interface BoundMessage {
   readonly forward?: { readonly to: readonly ForwardingTarget[] } | null;
 }
 
-/** Returns the addressee of each lane that the message is in. */
+/**
+ * Returns the addressee of each lane that the message is in. A *lane* is the messages of one destination for one
+ * broker, which wait together after a refusal. A queue's messages are addressed to no broker.
+ */
 export function addresseesOf({ forward }: BoundMessage): readonly string[] {
   return forward?.to.map(([broker]) => broker) ?? [unaddressed];
 }
@@ -88,7 +91,10 @@ export class OutgoingMessages<M> {
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
   #confirmedCount = 0;
-  /** The last message that has ended a connection. Its position identifies it in the next series too. */
+  /**
+   * The last message that has ended a connection, and how many times in a row. Its position identifies it in the next
+   * series too.
+   */
   readonly #failures = { position: 0, number: 0, times: 0 };
 
   constructor(self: LinkedBroker, link: string, store: SendingStore, lanes: HeldLanes, windowBytesMin?: number) {
@@ -113,7 +119,10 @@ export class OutgoingMessages<M> {
     return this.#phase === 'open';
   }
 
-  /** Begins to send, once the remote broker and the first part of its demand are known. */
+  /**
+   * Begins to send, once the remote broker and the first part of its *demand*, the destinations that it wants, are
+   * known. A further call checks the series again (`mustEnd`), and sends `begin` or `end` anew.
+   */
   start(peer: LinkedBroker, out: LinkAction<M>[]): void {
     this.#peer = peer;
     this.#phase = 'starting';
@@ -206,7 +215,7 @@ export class OutgoingMessages<M> {
   handleEnded(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || this.#phase !== 'ending') return null;
-    // A bridge keeps no record of a series.
+    // A *bridge*, which plays the remote end of a link to another product, keeps no record of a series.
     const hasRecord = !isOtherProduct(this.#peer!.broker);
     if (hasRecord && this.#hasSameEnds(series, this.#peer!) && progress.id.incarnation === series.id.incarnation) {
       const fault = findOldCopy(series, progress);
@@ -215,7 +224,7 @@ export class OutgoingMessages<M> {
     // A later series exists only if this broker was restored from a backup. What became of these messages is then
     // unknown.
     const received = compareSeries(progress.id, series.id) === 0 ? progress.received : 0;
-    // A repair can lose the entry that names the series' receiver.
+    // The repair of a damaged log can lose the entry that names the series' receiver. That name is then empty.
     const isOtherBroker = series.peer.broker !== '' && this.#peer!.broker !== series.peer.broker;
     if (isOtherBroker && received === 0 && series.size > 0) return 'bound-to-another';
     const refused = [...progress.refused];
@@ -223,7 +232,8 @@ export class OutgoingMessages<M> {
       if (this.#failures.number > received) refused.push({ number: this.#failures.number, reason: 'message' });
       this.#failures.times = 0;
     }
-    // After a repair or a restore, the receiver may have forgotten numbers that it has accepted.
+    // After a repair or a restore, the receiver may have forgotten numbers that it has accepted. `isDoubtful` marks the
+    // returning messages as redelivered.
     const isDoubtful = this.#peer!.incarnation !== series.peer.incarnation;
     out.push({ type: 'propose', command: { type: 'endSeries', series: series.id, received, refused, isDoubtful } });
     // `pump` opens the next series once this one is gone.
@@ -282,8 +292,8 @@ export class OutgoingMessages<M> {
 
 /**
  * Whether a new connection must take all messages back, and begin again with the oldest. Normally the receiver refuses
- * messages that would overtake a refused one. But only the memory of the receiver's master has the closed lanes, and
- * that master may have changed since the last connection.
+ * messages that would overtake a refused one. But only the memory of the receiver's master knows which lanes it refuses
+ * for that reason, and that master may have changed since the last connection.
  */
 function couldOvertakeRefused(series: BoundSeries<BoundMessage>, { refused }: SeriesProgress): boolean {
   return series.size > 0 && refused.some(({ reason }) => reason === 'destination');

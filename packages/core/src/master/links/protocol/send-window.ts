@@ -44,6 +44,7 @@ export class SendWindow {
   /** The confirmations within the last `spanOf` the round trip, and the sum of their bytes. */
   readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
   #confirmedBytes = 0;
+  /** The round trip as last measured, within the limits that `confirm` sets. */
   #roundTripMs = 0;
   /**
    * The time at which a message entered the empty window. That message waits behind no other, so it measures the round
@@ -80,6 +81,10 @@ export class SendWindow {
     this.#inFlight += bytes;
   }
 
+  /**
+   * Removes the latest reservation, which need not be that of the same message. The sum is right again once all
+   * reserved messages are sent or cancelled.
+   */
   cancelReservation(): void {
     this.#inFlight -= this.#reserved.pop() ?? 0;
   }
@@ -163,6 +168,7 @@ export class SendWindow {
  */
 export class RateLimit {
   readonly #bytesPerSecond: number;
+  /** The bytes that may be sent at the time `#atMs`, at most those of one second. Negative after a larger message. */
   #availableBytes: number;
   #atMs = 0;
 

@@ -16,7 +16,7 @@ export const linkPatienceMs = 10_000;
  * the link to Lyon is up and has its group back, or until `linkPatienceMs` has passed.
  */
 export class AwaitedLinks {
-  /** Group keys by queue, then link. */
+  /** The keys of the message groups, by queue and then link. A queue waits exactly while it has an entry. */
   readonly #byQueue = new Map<string, Map<string, number[]>>();
   readonly #resume: (queue: string) => void;
 
@@ -26,6 +26,8 @@ export class AwaitedLinks {
     for (const { queue, group, link } of owners) {
       const byLink = this.#byQueue.get(queue) ?? new Map<string, number[]>();
       const groups = byLink.get(link) ?? [];
+      // The group 0 means that the queue's exclusive consumer is behind the link. The queue waits for that link too,
+      // but there is no group to restore.
       if (group !== 0) groups.push(group);
       this.#byQueue.set(queue, byLink.set(link, groups));
     }
@@ -42,8 +44,8 @@ export class AwaitedLinks {
   }
 
   /**
-   * Call it when the link is up, and its demand is known. For each queue that waits for the link, `restore` gets the
-   * groups that the link owned under the previous master, before the queue resumes.
+   * Call it when the link is up, and it is known which queues the consumers behind it want. For each queue that waits
+   * for the link, `restore` gets the groups that the link owned under the previous master, before the queue resumes.
    */
   release(link: string, restore: (queue: string, groups: readonly number[]) => void): void {
     for (const [queue, byLink] of this.#byQueue) {

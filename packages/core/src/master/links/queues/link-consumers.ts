@@ -83,12 +83,18 @@ interface LinkConsumer {
 }
 
 /**
- * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. Messages for
- * links are thereby chosen like those for any consumer: a link can own a group, or be the exclusive consumer.
+ * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. *Demand* says
+ * that a broker wants the messages of a queue. Messages for links are thereby chosen like those for any consumer: a
+ * link can own a group, or be the exclusive consumer.
  *
  * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If the
- * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen.
- * `QueueBinder` then collects the messages (`takeForwarded`), and proposes to bind them.
+ * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen. `QueueBinder`
+ * then collects the messages (`takeForwarded`), and proposes to *bind* them: the log moves them from their queues to
+ * the link.
+ *
+ * Of a queue's `dispatch`, this class uses two parts. `line` has the consumers that may receive: `start` lets one
+ * receive, and `update` also offers it all messages again. `picker` finds a consumer's next message, and knows which
+ * consumer owns each message group.
  *
  * For example, /queue/jobs has a worker here and one at Lyon. The local worker ranks first. While its prefetch window
  * is full, the link's consumer gets the messages, as far as Lyon has granted *credit*: a number of messages that it
@@ -283,7 +289,8 @@ export class LinkConsumers implements ConsumerNode {
   #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
     const { consumer, remote } = known;
     const { name, list } = consumer.dispatch.queue;
-    // These two refusals hold until the demand changes, so they need no timer.
+    // `list.size`, `list.group` and `list.position` describe this message; the group 0 is none. These two refusals hold
+    // until the demand changes, so they need no timer.
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
     // The queue behind the link collects the same topics, so it has its own copy of a message that began here. `path`
@@ -339,6 +346,7 @@ export class LinkConsumers implements ConsumerNode {
     selects: (selector: string) => boolean,
   ): boolean {
     for (const other of dispatch.consumers) {
+      // A consumer on *standby* gets nothing while another one is the exclusive consumer.
       if (dispatch.exclusive.isStandby(other)) continue;
       const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
       const { selector } = other.attributes;

@@ -21,11 +21,12 @@ const demandUpdatesPerTurn = 500;
  */
 const quickTransfersMax = 10;
 
+/** `bindExclusive` is for a link that leads to the queue's exclusive consumer. */
 type BindType = 'bind' | 'bindExclusive';
 
 /**
- * Moves the messages of queues to links. The dispatcher sees the demand behind a link as one more consumer of the queue
- * (`LinkConsumers`). A turn of the master has three steps:
+ * Moves the messages of queues to links. The dispatcher sees the *demand* behind a link, the consumers at other
+ * brokers, as one more consumer of the queue (`LinkConsumers`). A turn of the master has three steps:
  *
  * 1. `applyChanges` adds and removes such consumers.
  * 2. The dispatcher gives them messages, each of which uses credit of the link.
@@ -45,6 +46,7 @@ export class QueueBinder {
    * messages.
    */
   readonly #changes: LinkChanges;
+  /** The patterns to which local clients subscribe. While they search through the queues, further turns must follow. */
   readonly #localPatterns: PatternDemand;
   readonly #refused: RefusedMessages;
   /** Both are null before `connect` and after `close`. */
@@ -219,7 +221,9 @@ export class QueueBinder {
     const list = state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return;
 
+    // After `find`, the list describes that message. `count` is the number of its counted deliveries.
     const { count, size, deadLetter } = list;
+    // True if the message is not persistent, and the policy makes no dead letters of such messages.
     const isDropped = dropsNonPersistent(list, policy);
     // Deliveries that ended with a lost connection are not a reason to destroy a message.
     const isExhausted = count - (isDropped ? list.found.lostConnections : 0) >= maxDeliveries;

@@ -54,7 +54,9 @@ export interface RemoteDemandParts {
   readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
   /** False: the link has the same rank as local clients. */
   readonly prefersLocal: (link: string) => boolean;
-  /** See `LocalDemandTracker.isDeclared`. */
+  /**
+   * Whether the log has a lasting statement about the queue here, for example that it collects the messages of topics.
+   */
   readonly isDeclared: (queue: string) => boolean;
   readonly now: () => number;
 }
@@ -63,6 +65,10 @@ export interface RemoteDemandParts {
  * Answers the dispatcher's questions about links: which of them want a queue's messages, and whether one can take a
  * message now. For that, a link needs *credit* from the receiver for the queue or for a matching pattern, and a free
  * *window*, which is the sender's own limit on unconfirmed messages.
+ *
+ * *Demand* says that a broker wants a queue or pattern, and a *route* is demand with the path to that broker. A *lane*
+ * is the messages of one destination on a link. After a refusal, it is *held* for a pause, and then sends in small
+ * *rounds*.
  *
  * Invariant: a queue that was turned away is named by `takeResumed` once the link can take its messages, because the
  * dispatcher does not ask again by itself.
@@ -121,6 +127,7 @@ export class RemoteDemand {
 
   /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean {
+    // Each broker announces a route for `presenceIn`, whether or not it wants anything.
     return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
   }
 

@@ -1,6 +1,7 @@
 /*
- * Learns the network's links and their filters (`NetworkLinks`) from what neighbours announce. Each broker announces a
- * *general route*, or *presence*: it says that the broker can be reached, has the path to it, and lists its links.
+ * Learns the network's links and their filters (`NetworkLinks`) from what neighbours announce. A *filter* limits the
+ * destinations that may use a link. Each broker announces a *general route*, or *presence*: it says that the broker can
+ * be reached, has the path to it, and lists its links.
  *
  * For example, the link `hub` brings Lyon's general route with the path [paris, lyon]. This broker notes that `hub`
  * leads to Paris, and the links that Lyon lists. If Paris has listed none, a link from Paris to Lyon is *inferred* from
@@ -46,7 +47,7 @@ export function noteAnnouncedLinks(
   });
   for (const name of paths.map((path) => path.at(-1)!)) {
     // The list comes from the best route, and not from this announcement: a longer route may bring an outdated list
-    // later.
+    // later. Links back to this broker are left out.
     const exits = demand.findRoute(presence, name)?.route.want?.links?.filter((one) => one.peer !== self);
     if (exits === undefined) infer(name);
     else forwards.noteLinkList({ kind: 'announced', name, host, exits });
@@ -69,6 +70,7 @@ export function isCutOff(forwards: MasterForwards, demand: NetworkDemand, intere
   const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;
   // Suppose that Nice has passed Lyon's interest on to this broker, and has gone away before announcing its link to
   // Lyon. That way to Lyon exists, but is unknown here. So an absent broker on the interest's path may lead anywhere.
+  // `exitsIn` is null while some of this broker's own links are unknown, and one of those may admit the topic.
   return (
     !isAway(broker) &&
     forwards.networkLinks.stops(destination, broker, via.filter(isAway)) &&

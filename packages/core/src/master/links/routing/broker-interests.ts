@@ -17,6 +17,9 @@ export class BrokerInterests {
   dueMs: number = Infinity;
   readonly #byDestination = new Map<string, RemoteInterest>();
   #bytes = 0;
+  /**
+   * The number of interests with `via`, the brokers in between. Only a *durable* one, which never expires, has that.
+   */
   #indirectCount = 0;
 
   constructor(broker: string, host: string) {

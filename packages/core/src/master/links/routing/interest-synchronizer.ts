@@ -24,8 +24,12 @@ const cutOffMs = 10_000;
 export interface InterestRules {
   /** False: no interest of that virtual host is cut off. */
   hasFilters(host: string): boolean;
+  /** The broker is reached, but filters stop the topic on every chain of links to it. */
   isCutOff(interest: RemoteInterest): boolean;
-  /** The interest is of a former cluster of its broker (`ReplacedBrokers`), so no announcement changes or ends it. */
+  /**
+   * The interest is of a *former cluster*: its broker has since returned without its data (`ReplacedBrokers`). No
+   * announcement changes or ends such an interest.
+   */
   isKept(interest: RemoteInterest): boolean;
   /** A link to the broker is up, but has not brought all of that broker's demand in the virtual host yet. */
   isAnnouncing(broker: string, host: string): boolean;
@@ -34,7 +38,8 @@ export interface InterestRules {
 /**
  * Turns the other brokers' demand for topics into entries of the log. Announced demand is a *route*, and disappears
  * when its link goes down. Logged demand is an *interest*, and stays, so a subscriber behind a broken link misses
- * nothing.
+ * nothing. Both have a *stamp*, `since`, which orders the changes of a broker's demand. A route whose `want` is null is
+ * a *withdrawal*: it says that the demand has ended.
  *
  * For example, Lyon has a plain subscriber of /topic/a, and a durable one of /topic/b:
  *
@@ -45,7 +50,8 @@ export interface InterestRules {
  *   Lyon returns, and announces nothing about b.   Its *general route*, the last part of its announcement, ends b.
  *
  * If a broker is still announcing when `holdMs` has passed, the route may yet come, so that time begins anew. A
- * withdrawal cannot pass a filter, so an interest also ends when filters have *cut it off* from its broker.
+ * withdrawal cannot pass a link's *filter* that stops its topic, so an interest also ends when filters have *cut it
+ * off* from its broker.
  *
  * Invariants:
  *
@@ -58,7 +64,7 @@ export class InterestSynchronizer {
   readonly #holdMs: number;
   readonly #startedMs: number;
   readonly #rules: InterestRules;
-  /** By `keyInHost`. */
+  /** The interests of each broker and virtual host, by `keyInHost`. */
   readonly #brokers = new Map<string, BrokerInterests>();
   /** The interests of the replicated state that are not in `#brokers` yet, by `keyInHost`. */
   readonly #uncopied = new Map<string, InterestGroup>();
@@ -285,6 +291,10 @@ export class InterestSynchronizer {
     return !durable && unreachableMs >= this.#holdMs;
   }
 
+  /**
+   * Whether an interest that has had no route since `sinceMs` ends now. If it is cut off, this also starts or continues
+   * its wait of `cutOffMs`.
+   */
   #hasEnded(interests: BrokerInterests, interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
     if (this.#rules.isKept(interest)) return false;
     if (this.#hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
@@ -359,6 +369,9 @@ export class InterestSynchronizer {
     interests.unreachableSince.delete(destination);
   }
 
+  /**
+   * The interest has no route. A durable one is passed on to the neighbours (`setStored`), and any other will expire.
+   */
   #markUnreachable(interests: BrokerInterests, destination: string, nowMs: number): void {
     const interest = interests.get(destination)!;
     const { broker, unreachableSince } = interests;

@@ -29,13 +29,13 @@ export interface ChosenLinkCredit {
 /**
  * The state of a link that routing depends on. A link's *capacity* for a destination is the number of messages that it
  * can take now, like that of a consumer. It is the smaller of its credit (`LinkCredit`) and its free window
- * (`SendWindow`).
+ * (`SendWindow`), the sender's own limit on unconfirmed messages.
  */
 export interface LinkCapacity {
   readonly name: string;
   /** The broker at the remote end. */
   readonly peer: string;
-  /** Whether the link is up, and its series is open. */
+  /** Whether the link is up, and both ends have agreed on the next number for its messages. */
   readonly isSending: boolean;
   readonly filter: LinkFilter;
   /** Messages of that destination or pattern that the link can take now: its credit, as far as the window is free. */
@@ -52,7 +52,8 @@ export interface LinkCapacity {
   /** Whether the remote broker has refused a message of that queue within the last minute. */
   hasRefusedLately(queue: string): boolean;
   /**
-   * Whether a message may use the link at all, even for a pattern. A queue's message may not while its lane is held.
+   * Whether a message may use the link at all, even for a pattern. A queue's message may not while the link pauses that
+   * queue after a refusal.
    */
   passes(destination: string, bytes: number): boolean;
 }
@@ -69,7 +70,8 @@ export interface ReplayDelay {
 
 /**
  * Chooses the link for a message. It keeps no state, and reads the *routes* that neighbours have announced: which
- * broker wants which destination, and over which path. A broker's *general route* only says how it can be reached.
+ * broker wants which destination, and over which path. A broker's *general route*, or *presence*, only says how it can
+ * be reached.
  *
  * - A queue's message goes to any one consumer. The dispatcher picks a link, and `routeQueueMessage` says whether that
  *   link has *credit*, the receiver's permission to send. A *static* link takes a queue without demand or credit.
@@ -110,6 +112,7 @@ export class MessageRouter {
     if (!link.passes(destination, bytes)) return null;
     let best: { readonly creditKey: string; readonly hops: number; readonly capacity: number } | null = null;
     for (const { link: name, route } of this.#demand.routesFor(destination)) {
+      // `isTaking` is false while the queue is paused there, or its last workers are shutting down.
       if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
       const hops = route.path.length;
       const capacity = link.capacityFor(route.destination, nowMs);
@@ -193,6 +196,9 @@ export class MessageRouter {
   /**
    * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the
    * route of the topic's demand over the general route to the broker.
+   *
+   * Until the general route has arrived, the broker's route for temporary destinations stands in for it
+   * (`findAnyRoute`).
    */
   linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
@@ -207,7 +213,7 @@ export class MessageRouter {
     if (direct !== undefined) {
       // The broker is a neighbour. It announces its own routes last, so its demand for a topic may first arrive over a
       // detour. The direct link is used all the same, because messages that took the detour meanwhile would lose their
-      // order.
+      // order. `isPartial`: the neighbour's general route has not arrived over the direct link yet.
       const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
       const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
       if (isPreferred && direct.passes(destination, bytes)) return direct;

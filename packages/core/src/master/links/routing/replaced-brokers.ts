@@ -52,7 +52,9 @@ export interface EndedSubscriptions {
  * 3. Lyon starts with its volume, and announces that it was founded as incarnation 100. It gets the 200 messages, and
  *    all others that still wait.
  *
- * If the volume is lost for good, an operator replaces step 3 by `handOver` or `discard`.
+ * A `Founding` in `forwards.kept` records step 2: `incarnation` is 150, and the messages up to the log position
+ * `through` are kept. An interest's `since[0]` is the incarnation that has announced it. If the volume is lost for
+ * good, an operator replaces step 3 by `handOver` or `discard`.
  *
  * Invariant: a message that has waited for the former cluster reaches the new one only by an operator's command.
  */
@@ -80,12 +82,15 @@ export class ReplacedBrokers {
   update(changes: readonly DemandChange[], nowMs: number): readonly DemandChange[] {
     const ended = new Set<string>();
     for (const { destination, broker } of changes) {
+      // Only two announced routes name a broker's first incarnation: that to the broker itself (its *presence*), and
+      // that for its temporary destinations.
       if (!isPresence(destination) && plainName(destination) !== temporaryDestinationDemand) continue;
       const queue = forwardQueueIn(hostOf(destination), broker);
       if (this.#examine(queue, nowMs) === 'returned') ended.add(queue);
     }
     for (const [queue, { through }] of this.#forwards.kept) if (this.#isGone(queue, through)) ended.add(queue);
     return [...ended].flatMap((queue) => {
+      // The incarnation 0 deletes the `Founding`.
       this.#forwards.keep(queue, 0);
       this.#discarded.delete(queue);
       this.#interests.recheck();
@@ -98,7 +103,8 @@ export class ReplacedBrokers {
     const kept = this.#forwards.kept.get(name);
     if (kept === undefined) return false;
     const routes = this.#demand.routesFor(destination).filter((found) => found.broker === broker);
-    // A later message goes to the new cluster if that wants it. An older one needs a hand-over.
+    // A later message goes to the new cluster if that wants it, or if it is a reply to a temporary destination. An
+    // older one needs a hand-over.
     if (position > kept.through) return routes.length === 0 && !isTemporary(destination);
     const handedOver = this.#handedOver.get(kept);
     return !routes.some(({ route }) => route.want?.durable === true && handedOver?.has(route.destination) === true);
@@ -144,6 +150,7 @@ export class ReplacedBrokers {
     const host = hostOf(queue);
     const founded = this.#findFounding(broker, host);
     const kept = this.#forwards.kept.get(queue);
+    // `mayRemove` is false until the log has the entry `beginForwardQueues`, which the first link causes.
     if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return null;
     // With nothing to keep, a new cluster is only reported, and only once. A broker with `founded` 0 is not new.
     const isKnown = this.#newClusters.get(queue)?.founded === founded;

@@ -9,7 +9,10 @@ export interface SkippedForward extends WaitingForward {
   readonly isOfSharedLane?: true;
 }
 
-/** The skipped messages of one topic and one path. They all take the same route, so the first one decides for all. */
+/**
+ * The skipped messages of one topic and one *path*, the brokers that they have passed. They all take the same route, so
+ * the first one decides for all.
+ */
 interface Skipped {
   first: SkippedForward;
   lastPosition: number;
@@ -33,7 +36,10 @@ const prunedFrom = 64;
 export class ForwardCursor {
   /** The first position that the link has not examined. */
   from = 0;
-  /** The messages up to this position are kept for a former cluster of the broker (`ReplacedBrokers`); 0: none are. */
+  /**
+   * The broker has returned without its data, and the messages up to this log position are kept in case that data comes
+   * back (`ReplacedBrokers`); 0: none are.
+   */
   readonly keptThrough: number;
   /** Since when messages have waited at the cursor without a break; null: none do. */
   behindSinceMs: number | null = null;
@@ -107,6 +113,8 @@ export class ForwardCursor {
   skip(message: SkippedForward): void {
     const { destination, position } = message;
     const group = this.#groupOf(message);
+    // If the cursor has moved back for this topic, more of its messages may lie before `#frontier`. When no other
+    // reopened topic is left, the cursor jumps forward to there.
     const wasReopened = this.#reopened.delete(`${group} ${destination}`);
     const skipped = { first: message, lastPosition: wasReopened ? Math.max(position, this.#frontier) : position };
     this.#skipped.set(destination, (this.#skipped.get(destination) ?? new Map<string, Skipped>()).set(group, skipped));

@@ -37,7 +37,7 @@ interface Turns {
   frontier: number;
   /** The positions that the link has examined, for `stepsPerCurrent`. */
   steps: number;
-  /** The link's window has last gone to forward queues, so the ordinary queues come next. */
+  /** The link's window has last gone to forward queues, so the *ordinary* queues, those of clients, come next. */
   hasServedTopics: boolean;
 }
 
@@ -60,8 +60,8 @@ interface Copy {
  * What a link does with a message of a forward queue:
  *
  * - `send`: it binds the message.
- * - `skip`: the message takes another link, its lane is held, or it is kept for a former cluster. An event tells the
- *   link when that ends.
+ * - `skip`: the message takes another link, its lane is held, or it is kept for the former data of a broker that has
+ *   returned empty. An event tells the link when that ends.
  * - `wait`: no link takes the message at present, and each turn asks again.
  * - `oversized`: only its size keeps the message from a link.
  * - `excluded`: filters stop the message on every way, so it is dropped.
@@ -72,6 +72,8 @@ type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
  * Chooses the stored topic messages that each link sends. They wait in *forward queues*, one for each broker that wants
  * them. A link reads the queues of the brokers behind it, each with its own `ForwardCursor`, and *binds* messages: it
  * logs that they leave the queue for the link. It stops when its *window*, the limit on unconfirmed messages, is full.
+ * A *route* says that a broker wants a topic, and how it can be reached. A message's *path* is the brokers that it has
+ * passed.
  *
  * In each turn, the caller calls `beginTurn`, and then `read` for each link. For example, one link leads to Lyon and
  * Nice, and these log positions wait:
@@ -181,12 +183,14 @@ export class ForwardReader {
       cursor.origins = null;
       return;
     }
+    // `OriginTurns` never forgets a topic, so it is replaced when most of its topics have no messages left.
     if (cursor.origins === null || cursor.origins.topicCount > 2 * queue.messages + staleTopicsMax) {
       cursor.origins = new OriginTurns({
         next: (from) => this.#forwards.next(queue.name, from),
         isOutOfOrder: (one) => one.isLeaving || this.oversized.has(queue.name, one),
       });
     }
+    // False: it has not read the whole queue yet, and needs another turn.
     if (!cursor.origins.endTurn()) this.#dueMs = this.#nowMs;
   }
 
@@ -231,7 +235,8 @@ export class ForwardReader {
    * Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none.
    */
   #findOvertaking(link: AnyLink, due: readonly Source[], all: readonly Source[]): Copy | null {
-    // A message of a refused lane never overtakes: its retry and its rounds are sent only from the cursor.
+    // A refused lane first sends its oldest message alone, as the *retry*, and then goes on in small *rounds*. These
+    // are sent only from the cursor, so a message of such a lane never overtakes.
     const maySend = ({ queue }: Source, message: WaitingForward): boolean =>
       !link.lanes.hasRefusedLately(message.destination, queue.broker) && this.#judge(link, queue, message) === 'send';
     for (const source of due) {
@@ -341,6 +346,7 @@ export class ForwardReader {
   /** Whether the link sends the source's message. If not, the cursor or the source records the reason. */
   #takes(link: AnyLink, { queue, cursor, message: found, excluded }: Source): boolean {
     const message = found!;
+    // `isLeaving`: it has expired, or is being bound or deleted. `isChosen`: the link has taken it in this turn.
     if (message.isLeaving || cursor.origins?.isChosen(message) === true) return false;
     if (this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
     const verdict = this.#judge(link, queue, message);
@@ -366,6 +372,7 @@ export class ForwardReader {
       return this.#forwards.isExcluded(message, broker) ? 'excluded' : 'wait';
     }
     if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';
+    // A message waits for a while before it returns to a broker that it has passed.
     const allowedMs = router.earliestReturnMs(message, link.peer);
     if (allowedMs <= this.#nowMs) return 'send';
     this.#dueMs = Math.min(this.#dueMs, allowedMs);
@@ -380,7 +387,10 @@ export class ForwardReader {
   }
 }
 
-/** Returns the cursor's record of a message that a shared lane holds; null: no such lane holds it. */
+/**
+ * Returns the cursor's record of a message that a shared lane holds; null: no such lane holds it. A *shared lane* has
+ * all topics that feed one full queue of the receiver.
+ */
 function inHeldSharedLane({ lanes }: AnyLink, broker: string, message: WaitingForward): SkippedForward | null {
   const lane = lanes.findHeldShared(message.destination, broker);
   return lane === undefined ? null : { ...message, destination: lane.destination, isOfSharedLane: true };
