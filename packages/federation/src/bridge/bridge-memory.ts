@@ -3,7 +3,7 @@ import { DestinationPattern } from '@lockstep/core';
 /** Ten times the usual number of messages in transfer. */
 const idsMax = 10_000;
 
-/** A set of ids that forgets its oldest members. */
+/** A set of at most `idsMax` ids, which forgets its oldest members. Each id can have a text, its `source`. */
 export class RecentIds {
   readonly #ids = new Map<string, string>();
 
@@ -33,6 +33,9 @@ export class RecentIds {
 /**
  * What a link to another product remembers while it is down. Each connection of the link has a new `Bridge`, and they
  * all share this object. It is only in the memory of the master's process.
+ *
+ * A `Bridge` acts as the remote end of the link. It sends the messages that the link *hands over* to it. It *fetches*
+ * messages in the other direction, by subscribing at the remote broker.
  */
 export class BridgeMemory {
   /** The messages from an ActiveMQ that this broker has stored. ActiveMQ delivers one again if its ACK was lost. */
@@ -58,7 +61,10 @@ export class BridgeMemory {
   readonly stopped: Map<string, string> = new Map();
 }
 
-/** Progress of a queue, or of all queues of a pattern, that a link drains. */
+/**
+ * Progress of a queue, or of all queues of a pattern, that a link *drains*: it fetches all their messages, with or
+ * without consumers here.
+ */
 export interface DrainedQueue {
   /** The name or pattern in the configuration. */
   readonly queue: string;
@@ -83,7 +89,7 @@ class DrainProgress {
     }
   }
 
-  /** Counts a message that was stored here. */
+  /** Counts a message that was stored here, for the first name or pattern that covers it. */
   countStored(destination: string, nowMs: number): void {
     for (const count of this.#counts.values()) {
       if (!count.pattern.covers(destination)) continue;
@@ -102,10 +108,14 @@ class DrainProgress {
 
 /**
  * Durable subscriptions at an ActiveMQ, which reports only subscribers that are connected. This list outlives
- * connections, but not the mastership; a new master knows the topics from the replicated interests.
+ * connections, but not a change of the master. A new master finds in the replicated state which topics the ActiveMQ
+ * wants.
  */
 export class RemoteDurableSubscriptions {
-  /** Selectors by topic and subscription name. */
+  /**
+   * Selectors by topic and subscription name; null: the subscription has none. Each topic has at least one
+   * subscription.
+   */
   readonly #byTopic = new Map<string, Map<string, string | null>>();
 
   get topics(): readonly string[] {

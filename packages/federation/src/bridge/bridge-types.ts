@@ -28,8 +28,8 @@ export interface RemoteDelivery<M> {
    */
   readonly isCounted: boolean;
   /**
-   * The message's `path` comes from the header `lockstep-path`, and lacks the remote broker. `origin` and `to` are
-   * empty.
+   * The message's `path` lists the brokers that it has passed. It comes from the header `lockstep-path`, and lacks the
+   * remote broker. `origin` and `to`, which number a topic's message for its receivers, are empty.
    */
   readonly message: M;
   /** Size of header block and body. */
@@ -105,7 +105,11 @@ export type BridgeAction<M> =
 
 /** The bridge's access to this broker: it reads the link's series and the limits, and reports dropped messages. */
 export interface LocalStore {
-  /** The link's committed series; null: it has none. */
+  /**
+   * The link's committed *series*: the consecutive numbers of the messages that it sends; null: it has none. The
+   * numbers up to `settled` are answered. `at` describes a later message, whose `position` is its place in this
+   * broker's log.
+   */
   bound(): {
     readonly settled: number;
     at(number: number): { readonly position: number; readonly size: number } | undefined;
@@ -114,7 +118,7 @@ export interface LocalStore {
   countFree(queue: string): number;
   /** Why a message of that size can't be stored now; null: it can. */
   refusalOf(destination: string, bytes: number): Refusal | null;
-  /** The bridge will not send this transient message. */
+  /** The bridge will not send this *transient* message, of which this broker has stored no copy. */
   countDropped(message: BridgedMessage, cause: LinkDropCause): void;
 }
 

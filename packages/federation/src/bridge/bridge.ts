@@ -28,7 +28,7 @@ export interface BridgeOptions<M> {
   readonly peer: string;
   readonly link: string;
   readonly product: 'activemq' | 'rabbitmq' | 'other';
-  /** The remote broker reports its consumers by advisories. */
+  /** The remote broker reports its consumers by *advisories*, which are messages on special topics of an ActiveMQ. */
   readonly reportsConsumers: boolean;
   /** Messages with demand here are fetched from the remote broker. */
   readonly fetches: boolean;
@@ -39,7 +39,9 @@ export interface BridgeOptions<M> {
   /** The pattern of the queues here that stand for reply queues of the remote broker; null: it has none. */
   readonly replies: string | null;
   readonly filter: LinkFilter;
-  /** The greatest number of unacknowledged messages per subscription, and of messages that the link binds. */
+  /**
+   * The greatest number of unacknowledged messages per subscription, and of messages that the link sends unconfirmed.
+   */
   readonly prefetch: number;
   /** Greater than for every earlier bridge of the link, in milliseconds since the epoch. */
   readonly openedMs: number;
@@ -72,6 +74,10 @@ const anything = { credit: null, durable: false, selectors: null };
  * - A message that one side can't take stays at the other, and `obstacles` says why.
  * - Destinations do not share connections, so an error that ends a connection affects only one destination.
  *   `RemoteSubscriptions` has an exception for ActiveMQ.
+ *
+ * *Demand* says which destinations a broker's consumers want. *Credit* is the number of queue messages that a receiver
+ * allows, counted for a queue or pattern, the *credit key*. A *series* is the consecutive numbers of one sender. The
+ * link sends a numbered message as `handOver`, and one that it has not stored as `pass`.
  */
 export class Bridge<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
@@ -87,12 +93,14 @@ export class Bridge<M extends BridgedMessage> {
   readonly #subscriptions: RemoteSubscriptions<M>;
   /** How many queue messages the link allows the bridge to give it. */
   readonly #credit = new LinkCredit();
+  /** Passes the queues of `drains`, whose messages need no credit; null: there are none. */
   readonly #drained: LinkFilter | null;
   readonly #topicNumbers: TopicNumbers;
   /** The transferred messages of ActiveMQ's topic patterns, each with its subscription. Patterns can overlap. */
   readonly #topicTransfers = new RecentIds();
   /** The demand at this broker has changed since the subscriptions were last updated. */
   #isStale = false;
+  /** Makes the ids of the messages that have no position in the log. */
   #transientCount = 0;
 
   constructor(options: BridgeOptions<M>) {
@@ -225,7 +233,8 @@ export class Bridge<M extends BridgedMessage> {
 
   /**
    * The link is down, and the host closes all connections. `isRequested`: this broker has closed the link, so the next
-   * bridge tries the stopped queues again.
+   * bridge tries the stopped queues again. A queue is *stopped* if it has a message that this broker cannot take, and
+   * that further deliveries might destroy.
    */
   end(isRequested: boolean, nowMs: number): void {
     const { memory } = this.#options;
@@ -267,6 +276,7 @@ export class Bridge<M extends BridgedMessage> {
       },
     });
     if (this.#receives) this.#fetchedMessages.begin(out);
+    // Drained queues need no demand, so the next `flush` subscribes to them.
     this.#isStale = drains.length > 0;
     if (this.#consumers !== null) {
       out.push({ type: 'subscribeToAdvisories' });
@@ -320,6 +330,7 @@ export class Bridge<M extends BridgedMessage> {
       return this.#subscriptions.skipUnknown(received, nowMs, out);
     const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
     if (this.#subscriptions.defers(delivery)) return;
+    // A topic's message is unwanted if it has passed this broker before, or if no broker outside its path wants it.
     const isUnwanted = isTopicDemand(destination) && (path.includes(broker) || this.#targetsOf(delivery).length === 0);
     if (isUnwanted || memory.stored.has(idOf(delivery))) this.#subscriptions.acknowledge(delivery, out);
     else this.#subscriptions.receive(delivery, nowMs, out);
@@ -330,7 +341,10 @@ export class Bridge<M extends BridgedMessage> {
     return this.#localDemand.brokersFor(message.destination).filter((broker) => !message.path.includes(broker));
   }
 
-  /** Gives the link a fetched message. False: it must wait for credit, which an urgent message never does. */
+  /**
+   * Gives the link a fetched message. False: it must wait for credit. An urgent message never does, and takes no credit
+   * if there is none. In `creditKey`, null means that the queue needs no credit, and undefined that it has none left.
+   */
   #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
     const { message } = delivery;
     const { destination } = message;

@@ -6,6 +6,7 @@ const pauseMsMax = 30_000;
  */
 const staleMs = 5000;
 
+/** A destination's last failure was at `failedMs`. Its pause lasts for `pauseMs`, and ends at `untilMs`. */
 interface Failure {
   readonly pauseMs: number;
   readonly untilMs: number;
@@ -18,6 +19,7 @@ export class FailedSubscriptions {
 
   noteFailure(destination: string, nowMs: number): void {
     const before = this.#failures.get(destination);
+    // A further failure within the pause does not lengthen it.
     if (before !== undefined && before.untilMs > nowMs) return;
     const ms = Math.max(pauseMs, Math.min((before?.pauseMs ?? 0) * 2, pauseMsMax));
     this.#failures.set(destination, { pauseMs: ms, untilMs: nowMs + ms, failedMs: nowMs });
@@ -31,7 +33,11 @@ export class FailedSubscriptions {
     return (this.#failures.get(destination)?.untilMs ?? 0) > nowMs;
   }
 
-  /** Forgets old failures. Returns when the next pause ends, or the next failure is old; Infinity: there is none. */
+  /**
+   * Forgets old failures. Returns when the next pause ends, or the next failure is old; Infinity: there is none. A
+   * failure is kept for at least `pauseMsMax`, even if `list` omits it, so that another one within that time doubles
+   * the pause.
+   */
   review(nowMs: number): number {
     let nextMs = Infinity;
     for (const [destination, { untilMs, failedMs }] of this.#failures) {

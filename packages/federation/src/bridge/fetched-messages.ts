@@ -29,6 +29,7 @@ interface Transfer<M> {
 export class FetchedMessages<M> {
   #series: SeriesId;
   #isOpen = false;
+  /** The link has answered the numbers up to this one. A transfer reports it as `settled`. */
   #answered = 0;
   #last = 0;
   readonly #transfers = new Map<number, Transfer<M>>();
@@ -37,7 +38,7 @@ export class FetchedMessages<M> {
     this.#series = { broker: peer, link, incarnation: bridgeIncarnation, opened: openedMs };
   }
 
-  /** Whether the link has replied to `begin`. */
+  /** Whether the link has replied to `begin`. Until then, transfers get their numbers and are not sent. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
@@ -63,7 +64,8 @@ export class FetchedMessages<M> {
   handleSeriesProgress(progress: SeriesProgress, out: BridgeAction<M>[]): readonly TransferOutcome<M>[] {
     const order = compareSeries(progress.id, this.#series);
     if (order > 0) {
-      // An earlier connection has a later time than this one, because the clock was set back.
+      // Series are ordered by `opened`, and the link accepts only the latest. An earlier connection has a later time
+      // than this one, because the clock was set back.
       this.#series = { ...this.#series, opened: progress.id.opened + 1 };
       this.begin(out);
     }
@@ -74,6 +76,10 @@ export class FetchedMessages<M> {
     return outcomes;
   }
 
+  /**
+   * Handles the link's answer: all messages up to `upTo` are stored, except the `refused` ones. Returns the new
+   * results.
+   */
   handleTaken(upTo: number, refused: readonly RefusedNumber[]): readonly TransferOutcome<M>[] {
     const outcomes: TransferOutcome<M>[] = [];
     while (this.#answered < Math.min(upTo, this.#last)) {

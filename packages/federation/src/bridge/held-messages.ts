@@ -18,6 +18,7 @@ interface FullDestination {
   readonly cause: string;
   /** Size of the first message that waits. */
   readonly bytes: number;
+  /** When the destination entered `full`. It stays there while its messages wait, even if it has room at times. */
   readonly sinceMs: number;
   /** When the destination last had room. */
   readonly roomMs: number;
@@ -109,7 +110,10 @@ export class HeldMessages<M extends BridgedMessage> {
     return true;
   }
 
-  /** Handles the link's reply to a transfer. Returns whether to acknowledge the message. */
+  /**
+   * Handles the link's reply to a transfer. `refusal` is `destination` for a lack of room, `message` for a message that
+   * is too large, and null for a stored one. Returns whether to acknowledge the message.
+   */
   handleReply(delivery: RemoteDelivery<M>, refusal: 'message' | 'destination' | null, nowMs: number): boolean {
     assert(this.inFlight > 0, 'each transfer has one reply');
     this.inFlight--;

@@ -20,7 +20,10 @@ export class LocalDemandView {
   /** By name or pattern. Each entry has at least one broker. */
   readonly #wanted = new Map<string, Wanted>();
 
-  /** Ignores temporary destinations, which no other broker can know. */
+  /**
+   * Applies the link's announcement. A complete one replaces all earlier demand. A route that is not `isTaking`, such
+   * as that of a paused queue, counts as no demand. Ignores temporary destinations, which no other broker can know.
+   */
   applyAnnouncement({ isComplete, brokers }: DemandAnnouncement): void {
     if (isComplete) this.#wanted.clear();
     for (const { broker, set, unset } of brokers) {
@@ -111,6 +114,7 @@ const stompOnlyNames = new Set(['destination', 'timestamp', 'priority', 'persist
  * or non-ASCII letters, and ends the connection.
  */
 function isActiveMqCompatible(selector: string): boolean {
+  // Empties the string literals, whose content does not matter.
   const code = selector.replaceAll(/'(?:[^']|'')*'/g, "''");
   if (/[^\t\n\r -~]|"/.test(code)) return false;
   const names = code.match(/[A-Za-z_$][\w$.]*/g) ?? [];

@@ -21,7 +21,7 @@ export class QueueCopies {
   readonly #acknowledged = new RecentIds();
   /** Queues of which a second copy was left unacknowledged. Their later messages are left too, to keep the order. */
   readonly #deferredQueues = new Set<string>();
-  /** The first copies that those queues wait for. */
+  /** The keys of the first copies that those queues wait for. */
   readonly #awaited = new Set<string>();
   readonly #tooLarge: RecentIds;
   /** A new subscription could take copies that this one has had to leave. */

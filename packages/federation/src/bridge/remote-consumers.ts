@@ -46,6 +46,7 @@ export class RemoteConsumers {
   /** The connections of this link, whose own consumers do not count. */
   readonly #bridgeSessions: Pick<RecentIds, 'has'>;
   readonly #durables: RemoteDurableSubscriptions;
+  /** By `consumerKey`. `#byDestination` has the same consumers, and no empty set. */
   readonly #consumers = new Map<string, RemoteConsumer>();
   readonly #byDestination = new Map<string, Set<RemoteConsumer>>();
 
@@ -92,7 +93,10 @@ export class RemoteConsumers {
     return destinations;
   }
 
-  /** The combined demand of the consumers for the destination; null: none. */
+  /**
+   * The combined demand of the consumers for the destination; null: none. `credit` null means any number of messages,
+   * and `selectors` null that some consumer wants all of them.
+   */
   demandFor(destination: string): BrokerDemand | null {
     const consumers = [...(this.#byDestination.get(destination) ?? [])];
     const durables = this.#durables.selectors(destination);

@@ -13,15 +13,18 @@ export const bridgeIncarnation = 1;
  * Tells the link which destinations another product wants, as a Lockstep broker would announce its *demand*. The bridge
  * sets the demand, and `flush` sends the changes.
  *
- * For example, a consumer of /queue/jobs appears there. `flush` grants unlimited credit for that queue, and announces a
- * *route*: the demand, with the remote broker as its path. When the consumer leaves, a queue's route is `unset`. A
- * topic's route is set with `want` null instead, because a topic's demand outlasts a route that only disappears.
+ * For example, a consumer of /queue/jobs appears there. `flush` grants unlimited *credit* for that queue, which allows
+ * the link to send any number of its messages. It also announces a *route*: the demand, with the remote broker as its
+ * path. When the consumer leaves, a queue's route is `unset`. A topic's route is set with `want` null instead, because
+ * a topic's demand outlasts a route that only disappears.
  */
 export class RemoteDemandView<M> {
   readonly #peer: string;
   readonly #openedMs: number;
   readonly #path: readonly string[];
+  /** The routes with demand that the link has been told, by destination. */
   readonly #announced = new Map<string, DemandRoute>();
+  /** The differences from `#announced` that the next `flush` sends; null: the demand has ended. */
   readonly #changes = new Map<string, BrokerDemand | null>();
   #count = 0;
   #isFirst = true;
@@ -43,7 +46,9 @@ export class RemoteDemandView<M> {
     else this.#changes.set(destination, want);
   }
 
-  /** Announces the changes since the last call. The first announcement is complete. */
+  /**
+   * Announces the changes since the last call. The first announcement is *complete*: it replaces all earlier routes.
+   */
   flush(out: BridgeAction<M>[]): void {
     if (this.#changes.size === 0) return;
     const set: DemandRoute[] = [];
@@ -66,7 +71,9 @@ export class RemoteDemandView<M> {
     out.push({ type: 'toLink', message: { type: 'demand', announcement } });
   }
 
-  /** Of two announcements, the link believes the one with the higher stamp. */
+  /**
+   * Returns a *stamp* above all earlier ones. Of two announcements, the link believes the one with the higher stamp.
+   */
   #nextStamp(): DemandRoute['since'] {
     return [bridgeIncarnation, this.#openedMs, ++this.#count];
   }
@@ -91,6 +98,10 @@ export class TopicNumbers {
     this.#first = openedMs * numbersPerMs;
   }
 
+  /**
+   * Gives one message the next number for each of the brokers. A receiver drops a number that it has had from that
+   * `origin`.
+   */
   address(peer: string, brokers: readonly string[]): Pick<ForwardedMessage, 'origin' | 'to'> {
     const to = brokers.map((broker): ForwardingTarget => {
       const number = (this.#last.get(broker) ?? this.#first) + 1;

@@ -38,7 +38,10 @@ export interface OutgoingMessage<M> {
   /** Identifies the message, however often the link hands it over. */
   readonly id: string;
   readonly bytes: number;
-  /** Its number in the link's series; null: it is transient. */
+  /**
+   * Its number on the link. Null: it is *transient*, so this broker has stored no copy, and the link expects no
+   * outcome.
+   */
   readonly number: number | null;
 }
 
@@ -49,7 +52,7 @@ export interface RemoteSendsOptions {
    * last message of a transaction requests a receipt, and COMMIT waits for that receipt.
    */
   readonly transacts: boolean;
-  /** The number of messages that the link binds at most. */
+  /** The greatest number of messages that the link hands over without an outcome. */
   readonly window: number;
   /** The messages whose receipt came after they were reported as refused. They are not sent a second time. */
   readonly confirmed: RecentIds;
@@ -75,7 +78,7 @@ class Destination<M> {
   waitingBytes = 0;
   /** Messages that were sent on `connection`, by the receipt id that confirms them. */
   readonly unconfirmed = new Map<string, readonly OutgoingMessage<M>[]>();
-  /** The link has taken the unconfirmed messages back. */
+  /** The link has taken the unconfirmed messages back, so their receipts go to `confirmed` and cause no outcome. */
   isAbandoned = false;
   connection: Connection | null = null;
   /** The transaction to commit when its last message has a receipt. */
@@ -89,13 +92,16 @@ class Destination<M> {
   batchMax: number = transactionMax.messages;
   /** The unconfirmed message must stay the only one. */
   isAlone = false;
+  /** When the destination counts as stalled unless a receipt comes; Infinity: it has no connection. */
   stalledAtMs = Infinity;
 
   constructor(name: string) {
     this.name = name;
   }
 
-  /** Whether the link should hand over no more messages for now. */
+  /**
+   * Whether the link should hand over no more messages for now. `refuses(0)` asks whether the whole destination pauses.
+   */
   isClosed(nowMs: number): boolean {
     return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.refuses(0, nowMs);
   }
@@ -133,7 +139,10 @@ export class RemoteSends<M extends BridgedMessage> {
   #acceptedBytesMax = 0;
   /** Makes the ids of receipts and transactions. */
   #count = 0;
-  /** A destination waits for a connection. */
+  /**
+   * A destination waits for a connection. In the next `flush`, those that have one send no more, so that they free it
+   * with their last receipt.
+   */
   #isContended = false;
   /**
    * The destinations for which `admits` has told the link to send nothing. `flush` tells the link when they accept
@@ -194,7 +203,7 @@ export class RemoteSends<M extends BridgedMessage> {
     }
   }
 
-  /** The link has taken back all messages of its series. */
+  /** The link has taken back all numbered messages, and hands them over again if they are still to be sent. */
   abandonAll(): void {
     for (const destination of this.#active) {
       destination.setWaiting(destination.waiting.filter(({ number }) => number === null));
@@ -236,6 +245,10 @@ export class RemoteSends<M extends BridgedMessage> {
   /**
    * A connection has ended. Its unconfirmed messages wait again, and `SendFailures` decides how the destination goes
    * on.
+   *
+   * - The fault `address` needs only a new connection, and `destination` pauses the destination.
+   * - If several messages were unconfirmed, the cause is unknown, so the next ones go one at a time (`beCautious`).
+   * - If one was, the response may be to try another message first (`probe`), or to return only this one (`withhold`).
    */
   handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#idle = this.#idle.filter(({ id }) => id !== connection);
@@ -283,8 +296,8 @@ export class RemoteSends<M extends BridgedMessage> {
     for (const name of this.#closed) {
       if (this.#destinations.get(name)?.isClosed(nowMs) === true) continue;
       this.#closed.delete(name);
-      // A grant makes the link look at the destination again. The limit of 0 changes nothing, because the credit is
-      // already unlimited.
+      // A grant of *credit*, the number of messages that the link may send, makes it look at the destination again. The
+      // limit of 0 changes nothing, because the credit is already unlimited.
       out.push({ type: 'toLink', message: { type: 'grant', limits: isTopicDemand(name) ? [] : [[name, 0]] } });
     }
   }
@@ -351,7 +364,10 @@ export class RemoteSends<M extends BridgedMessage> {
     destination.setWaiting(staying);
   }
 
-  /** Separates the destination from its connection, and returns the connection. */
+  /**
+   * Separates the destination from its connection, and returns the connection. The destination moves to the end of
+   * `#active`, so that the others get a connection first.
+   */
   #release(destination: Destination<M>): Connection {
     const connection = destination.connection!;
     this.#byConnection.delete(connection.id);
@@ -398,6 +414,7 @@ export class RemoteSends<M extends BridgedMessage> {
       destination.waitingBytes -= messageSize(outgoing);
       if (bytes > untestedBytes)
         destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stalledMs + bytes / kibibyte);
+      // In a transaction, only the last SEND requests a receipt, at which `handleReceipt` commits.
       let receipt = outgoing === batch.at(-1) ? `${transaction} sent` : null;
       if (transaction === null) {
         receipt = String(++this.#count);

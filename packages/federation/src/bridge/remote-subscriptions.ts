@@ -43,13 +43,17 @@ export interface WantedSubscription extends Pick<RemoteSubscription, 'selector' 
 }
 
 interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
+  /** What the caller wanted when the subscription began. Its actual selector and prefetch may differ. */
   readonly wanted: WantedSubscription;
   readonly connection: number;
   readonly held: HeldMessages<M>;
   /** Only for a subscription to a queue pattern at an ActiveMQ; else null. */
   readonly copies: QueueCopies | null;
   readonly received: { messages: number; bytes: number };
-  /** `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. */
+  /**
+   * `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. `closed`:
+   * the connection has ended, and `#advance` removes it after the last reply. The state never goes back.
+   */
   state: 'open' | 'ending' | 'closing' | 'closed';
 }
 
@@ -63,7 +67,10 @@ export interface RemoteSubscriptionsOptions<M> {
   readonly memory: BridgeMemory;
   /** Returns a number that no connection has had. */
   readonly nextConnection: () => number;
-  /** Gives the link a message. Returns false if the message must wait for credit. An urgent message never waits. */
+  /**
+   * Gives the link a message. Returns false if the message must wait for *credit*: the link allows no further messages
+   * of the queue now. An urgent message never waits.
+   */
   readonly transfer: (delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]) => boolean;
   /** Whether another subscription has transferred this message of a topic. */
   readonly isDuplicate: (delivery: RemoteDelivery<M>) => boolean;
@@ -89,6 +96,10 @@ export interface RemoteSubscriptionsOptions<M> {
  *
  * - A queue's message is acknowledged only when this broker has stored it.
  * - A destination has one subscription at a time. That ends only when the link has answered all its transfers.
+ *
+ * A *transfer* is a fetched message that the link has got. The *prefetch* limits a subscription's unacknowledged
+ * messages. `memory` outlives the link's connections, and has three maps by queue: the `full` ones wait for room for a
+ * message of that size, the `stopped` ones wait for an operator, and `prefetch` has a reduced prefetch.
  */
 export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #options: RemoteSubscriptionsOptions<M>;
@@ -105,7 +116,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #groups = 1;
   /** By queue: the extra prefetch for messages that are too large, which are never acknowledged. */
   readonly #tooLargeCounts = new Map<string, number>();
-  /** See the constructor of `QueueCopies`. */
+  /** The messages whose first copy is too large and is never acknowledged. All `QueueCopies` share them. */
   readonly #tooLargeCopies = new RecentIds();
   /**
    * By connection: an estimate of the memory that ActiveMQ still uses for subscriptions that were ended for a renewal.
@@ -120,6 +131,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #isStale = false;
   /** When `#review` is due. */
   #reviewMs = 0;
+  /** The number of subscriptions so far. It makes their ids, and spreads the shared ones over the `#groups`. */
   #count = 0;
 
   constructor(options: RemoteSubscriptionsOptions<M>) {
@@ -159,7 +171,11 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return subscription?.state === 'open' ? subscription.destination : undefined;
   }
 
-  /** Whether a message of an open subscription must be left to the subscription that replaces it. See `QueueCopies`. */
+  /**
+   * Whether a message of an open subscription must be left to the subscription that replaces it. ActiveMQ gives the
+   * *copies* of one message in several queues the same id, so a subscription to a pattern can acknowledge only one
+   * (`QueueCopies`).
+   */
   defers(delivery: RemoteDelivery<M>): boolean {
     const subscription = this.#byId.get(delivery.subscription)!;
     if (subscription.copies?.defers(delivery) !== true) return false;
@@ -195,7 +211,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     if (acknowledges && state !== 'closed') out.push({ type: 'acknowledge', connection, delivery });
   }
 
-  /** Handles the link's reply to a transfer. */
+  /**
+   * Handles the link's reply to a transfer. The refusal `message` means that it is too large. `gone` means that its
+   * destination does not exist any more, so the message is acknowledged like a stored one.
+   */
   handleReply({ delivery, refusal }: TransferOutcome<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { held, copies, destination, state } = this.#byId.get(delivery.subscription)!;
     if (refusal === 'message') copies?.noteTooLarge(delivery);
@@ -285,7 +304,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
     if (subscription.state === 'open') {
       // The bridge stops reading a connection that holds too many bytes, which stops all destinations on that
-      // connection. To end this soon, the held messages go to the link without waiting for credit.
+      // connection. To end this soon, the held messages go to the link without waiting for credit. So does a message
+      // whose deliveries the remote broker counts (`isCounted`).
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
       if (!subscription.acknowledges) held.discard(isDuplicate);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
@@ -307,7 +327,13 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#isStale = true;
   }
 
-  /** Whether another selector or prefetch would serve better. Notes the new prefetch. */
+  /**
+   * Whether another selector or prefetch would serve better. Notes the new prefetch. Only queues are renewed:
+   *
+   * - At an ActiveMQ, a queue has been full for `sharedFullMs`, and shares its subscription or connection with others.
+   * - Elsewhere, the prefetch is below the wanted one. Either messages that are too large fill it, or it may grow
+   *   (`growth`) to at least twice its size.
+   */
   #needsRenewal(subscription: Subscription<M>, nowMs: number): boolean {
     const { destination, prefetch, wanted, held } = subscription;
     const { returnsOnUnsubscribe, memory, store } = this.#options;
@@ -336,6 +362,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { destination, prefetch } = subscription;
     const { memory, returnsOnUnsubscribe } = this.#options;
     if (returnsOnUnsubscribe || isTopicDemand(destination)) return;
+    // With the prefetch 1, the unreadable message is the next one in the queue, so each new subscription would fail
+    // too.
     if (unreadable !== null && prefetch === 1) memory.stopped.set(destination, unreadable);
     // The connection may have failed because the prefetch was more than the bridge holds in memory. The bridge then
     // stops reading, and RabbitMQ reads neither heart-beats nor acknowledgements until it has written all that it has

@@ -46,7 +46,7 @@ export type FailureResponse =
  *   A      fails      A is a *culprit*, and is withheld.
  */
 export class SendFailures {
-  /** Failures since the last accepted message. */
+  /** The pauses of the whole destination since the last accepted message. */
   #count = 0;
   /** The reason for the last pause of the whole destination, and the end of that pause. */
   #reason = '';
@@ -67,7 +67,10 @@ export class SendFailures {
     return Math.min(...[this.#pausedUntilMs, this.#withheld.untilMs].filter((ms) => ms > nowMs));
   }
 
-  /** Whether all pauses and precautions have ended, so that this object can be forgotten. */
+  /**
+   * Whether all pauses and precautions have ended, so that this object can be forgotten. `#cautiousUntilMs` is never
+   * before `#pausedUntilMs`, because `pause` sets both.
+   */
   isOver(nowMs: number): boolean {
     return nowMs >= Math.max(this.#cautiousUntilMs, this.#withheld.untilMs + staleMs);
   }

@@ -28,7 +28,10 @@ export class SentMessages<M> {
   #answered = 0;
   /** Sizes of the messages after `#answered`, in order. */
   #sizes: number[] = [];
-  /** Replies beyond `#answered`: the id of a message that the remote broker has accepted, or null for a refusal. */
+  /**
+   * Replies beyond `#answered`, by number: the id of a message that the remote broker has accepted, `skipped`, or null
+   * for a refusal.
+   */
   readonly #outcomes = new Map<number, string | null>();
 
   /** Ids of the accepted messages that the link has not been told about. */
@@ -36,13 +39,16 @@ export class SentMessages<M> {
     return [...this.#outcomes.values()].filter((id): id is string => id !== null && id !== skipped);
   }
 
-  /** Whether a message without a reply holds up others, after `flush`. `window`: how many the link binds at most. */
+  /**
+   * Whether a message without a reply holds up others, after `flush`: later replies wait behind it, or the link may
+   * send no more. `window`: the greatest number of messages that the link hands over without an answer.
+   */
   isWindowBlocked(window: number): boolean {
     if (this.#outcomes.size > 0 || this.#sizes.length >= window) return true;
     return this.#sizes.reduce((sum, bytes) => sum + bytes, 0) >= bridgeWindowBytes;
   }
 
-  /** Continues the series after `settled`, the last number that this broker knows to be settled. */
+  /** Continues the series after `settled`, the last number whose answer this broker has committed to its log. */
   begin(series: SeriesId, settled: number, out: BridgeAction<M>[]): void {
     this.#series = series;
     this.#answered = settled;

@@ -6,6 +6,9 @@
  *
  * The other broker may send anything, so each `read` function checks its value, and `readControl` returns null if one
  * fails. Unknown fields are ignored. Some names on the wire differ from those in the code (`withWireNames`).
+ *
+ * `writeControl` writes most fields as they are, but a reader returns only the fields that it names. A new field must
+ * therefore be added to its reader, and must be optional there, because released brokers do not send it.
  */
 import type {
   BrokerAnnouncement,
@@ -65,7 +68,11 @@ function readArray<T>(value: unknown, read: (item: unknown) => T): readonly T[] 
   return value.map(read);
 }
 
-/** Groups routes by path: a broker that wants a thousand destinations sends the path to it once. */
+/**
+ * An *announcement* tells a neighbour which destinations brokers want. Each *route* in it has a destination, the demand
+ * (`want`), its age (`since`) and the `path` of brokers to the consumer. This function groups the routes by path: a
+ * broker that wants a thousand destinations sends the path to it once.
+ */
 function groupRoutes({ isComplete, isLastPart, brokers }: DemandAnnouncement): unknown {
   const groupByPath = ({ broker, set, unset }: BrokerAnnouncement): unknown => {
     const byPath = new Map<string, { path: readonly string[]; wants: unknown[] }>();
@@ -85,11 +92,13 @@ function readFilter(value: unknown): LinkFilterOptions {
   return { include: readArray(include, readString), exclude: readArray(exclude, readString) };
 }
 
+/** Reads one link of another broker. */
 function readExit(value: unknown): LinkExit {
   const { peer, filter, ttl } = readObject(value);
   return { peer: readString(peer), filter: readFilter(filter), ttl: readNatural(ttl) };
 }
 
+/** Reads a broker's demand for one destination; null: the demand has ended. */
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
   const { credit, durable, selectors, except, filters, links, exclusive, collects, founded } = readObject(value);
@@ -106,6 +115,7 @@ function readWant(value: unknown): BrokerDemand | null {
   };
 }
 
+/** Reads a broker's request that its exclusive consumer gets all messages of a queue. */
 function readClaim(value: unknown): ExclusiveClaim {
   const { priority, sinceMs } = readObject(value);
   check(Number.isSafeInteger(priority));
@@ -121,6 +131,7 @@ function readFormerClaims(value: unknown): FormerClaims {
   return { broker: readString(broker), queues: readArray(queues, readQueue) };
 }
 
+/** Reads one group that `groupRoutes` has written. */
 function readRoutes(value: unknown): readonly DemandRoute[] {
   const { path: pathValue, wants } = readObject(value);
   const path = readArray(pathValue, readString);
@@ -153,6 +164,7 @@ function readAnnouncement(value: unknown): DemandAnnouncement {
   };
 }
 
+/** Reads the id of a *series*: the consecutive numbers of the messages that one sender transfers over a link. */
 function readSeries(value: unknown): SeriesId {
   const { broker, link, incarnation, opened } = readObject(value);
   return {
@@ -171,6 +183,7 @@ function readRefused(value: unknown): readonly RefusedNumber[] {
   });
 }
 
+/** Reads the topics that must wait together, because one full queue collects them and has refused these `numbers`. */
 function readSharedRefusal(value: unknown): SharedRefusal {
   const { topics, numbers } = readObject(value);
   return { topics: readArray(topics, readString), numbers: readArray(numbers, readNatural) };
@@ -186,6 +199,7 @@ function readProgress(value: unknown): SeriesProgress {
   };
 }
 
+/** Reads how many messages of a queue or pattern the sender may transfer in total on this connection. */
 function readLimit(value: unknown): readonly [creditKey: string, limit: number] {
   const [creditKey, limit] = readArray(value, (item) => item);
   return [readString(creditKey), limit === null ? Infinity : readNatural(limit)];
@@ -198,7 +212,8 @@ export function writeControl(message: ControlMessage): string {
 
 /**
  * The abilities that every hello states. Brokers of 0.9.0 and 0.10.0 read them, and the hello of an older broker lacks
- * at least one.
+ * at least one. A *hello* is the first message of each side. One that lacks an ability is read as `isTooOld`, so a
+ * further entry here would lock out all released brokers.
  */
 const abilities = {
   locates: true,

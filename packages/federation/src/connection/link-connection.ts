@@ -64,6 +64,9 @@ export interface LinkConnectionEvents {
  * `pull` reports 400 of them, pauses the connection, and calls `more`. The owner calls `pull` again after other work.
  *
  * Invariant: messages are reported in the order of their frames, and none after the connection is over.
+ *
+ * A *transfer* is a frame with a client's message and its number on the link. A *control frame* has JSON for the link
+ * itself.
  */
 export class LinkConnection {
   readonly #connection: Connection;
@@ -74,6 +77,7 @@ export class LinkConnection {
   readonly #writer: FrameWriter;
   #beats: LinkHeartBeats | null = null;
   #isOver = false;
+  /** The first frame of a relayed connection has arrived: see `LinkConnectionEvents.relayed`. */
   #hasHost = false;
   /** Frames wait for `pull`. */
   #isWaiting = false;
@@ -134,7 +138,10 @@ export class LinkConnection {
     this.#beats?.noteSent();
   }
 
-  /** Sends an ERROR with the reason, and ends the connection. No events follow. */
+  /**
+   * Sends an ERROR with the reason, and ends the connection. No events follow. `refused`: the number of a transfer that
+   * could not be read. The ERROR carries it as `receipt-id`.
+   */
   close(reason: string, refused: number | null = null): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -153,6 +160,7 @@ export class LinkConnection {
   #writeOut(): void {
     const connection = this.#connection;
     connection.cork();
+    // Only a WebSocket has `writeMessage`. Each of its messages gets whole frames.
     if (connection.writeMessage === undefined) for (const chunk of this.#writer.take()) connection.write(chunk);
     else for (const message of this.#writer.takeMessages()) connection.writeMessage(message);
     connection.uncork();

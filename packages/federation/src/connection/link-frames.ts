@@ -12,6 +12,18 @@
  *   lockstep-path:nice,paris            the brokers that the message has passed
  *
  * Such a frame is a `handOver`. Without a series it is a `pass`, which is neither stored nor confirmed.
+ *
+ * The other headers of the link:
+ *
+ * - `lockstep-retry`: the message is the oldest that was refused of its destination, so the receiver accepts these
+ *   again.
+ * - `lockstep-to` and `lockstep-origin`: the brokers that must get a topic's message, each with a number by which it
+ *   recognizes a repetition, and the broker that has assigned these numbers.
+ * - `lockstep-envelope`: a byte that says, among other things, by which version of STOMP the client's headers are
+ *   escaped.
+ * - `lockstep-attributes`: what the first broker has parsed from these headers, such as the expiry time, in
+ *   hexadecimal.
+ * - `lockstep-home`: the broker and queue from which a dead letter comes, if only that broker has such a queue.
  */
 import { decodeAttributes, encodeAttributes } from '@lockstep/core';
 import type {

@@ -31,7 +31,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
   /** The last bytes, which may begin a mark. */
   #tail = '';
   #receivedBytes = 0;
-  /** The offsets of the last two marks in the stream. */
+  /** The offsets of the last two marks in the stream, the earlier one first; -Infinity: there is none yet. */
   #marks = [-Infinity, -Infinity];
   /** `requestFrame` was called for the frame that is incomplete now. */
   #hasRequested = false;

@@ -36,18 +36,21 @@ export function* countBacklogs(
     bound.filter(({ link }) => downLinks.has(link)).map((one) => ({ ...one, queue })),
   );
   for (const { queue, messages, bytes } of inTransfer) {
+    // A bound topic message counts in its forward queue, whose name without the prefix is the broker's id.
     const backlog = isForwardQueue(queue) ? backlogs.get(bareName(queue)) : undefined;
     if (backlog === undefined) continue;
     backlog.messages += messages;
     backlog.bytes += bytes;
   }
   for (const { queue, broker, messages } of inTransfer) if (!isForwardQueue(queue)) addQueueMessages(broker, messages);
-  // A replaced broker has a backlog although it is connected, as a new cluster without its former data.
+  // A former consumer counts if its link is down or its broker has a backlog. A *replaced* broker is the exception: it
+  // has a backlog although it is connected, as a new cluster without its former data.
   const isAway = ({ link, broker }: { readonly link: string; readonly broker: string }): boolean =>
     downLinks.has(link) || (backlogs.has(broker) && backlogs.get(broker)!.isReplaced !== true);
   for (const { name, messages } of status.eachSize()) {
     yield messages === 0 ? 1 : queueCost;
     if (messages === 0) continue;
+    // `lostDemand` lists the brokers that have had consumers of the queue, and `remoteDemand` those that have some now.
     const formerConsumers = links.lostDemand(name).filter(isAway);
     const brokers = formerConsumers.map(({ broker }) => broker);
     if (brokers.length === 0 || links.remoteDemand(name).length > 0) continue;

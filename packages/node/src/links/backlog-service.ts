@@ -67,8 +67,9 @@ export class BacklogService {
   }
 
   /**
-   * Deletes the topic messages that are kept for a broker, unless they exceed `messagesMax`, and ends its
-   * subscriptions.
+   * Deletes the topic messages that are kept for a broker, and ends its subscriptions. `messagesMax` is the number that
+   * the operator has confirmed: if more wait, nothing is deleted. The check and the deletion are two requests, so
+   * messages that arrive between them are deleted too.
    */
   async discard(broker: string, messagesMax?: number): Promise<DiscardOutcome> {
     const backlogs = messagesMax === undefined ? [] : await this.list();
@@ -139,6 +140,10 @@ export class BacklogService {
     return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
   }
 
+  /**
+   * `#count` also lists brokers for which only queue messages wait. Those are not deleted, so `local` must have the
+   * broker too. Nothing can be deleted before the master has started its first link (`hasForwardQueues`).
+   */
   async #discard(broker: string): Promise<DiscardOutcome> {
     const found = (await this.#count()).find((backlog) => backlog.broker === broker);
     if (found === undefined || !this.local.some((backlog) => backlog.broker === broker)) {

@@ -29,6 +29,7 @@ const missingXStream =
  */
 export class BridgeConnection implements LinkTransport {
   readonly #first: ClientConnection;
+  /** The connections for messages, by the number that the bridge has given them. */
   readonly #others = new Map<number, RemoteConnection>();
   readonly #bridge: Bridge<ForwardedMessage>;
   readonly #ports: RemoteConnectionPorts;
@@ -120,6 +121,8 @@ export class BridgeConnection implements LinkTransport {
       else if (action.type === 'subscribeToAdvisories') this.#subscribeToAdvisories();
       else {
         const id = action.connection;
+        // Only these actions can be the first of a connection. Any other one for an unknown number is for a closed
+        // connection.
         if (!this.#others.has(id) && ['send', 'begin', 'subscribe'].includes(action.type))
           this.#others.set(id, new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event)));
         this.#others.get(id)?.perform(action);
@@ -151,6 +154,7 @@ export class BridgeConnection implements LinkTransport {
     this.#events.lost(this, reason, null);
   }
 
+  /** `isRequested`: this broker has closed the link, and has not lost it. */
   #end(isRequested: boolean): void {
     this.#isOver = true;
     this.#timer.cancel();

@@ -64,7 +64,8 @@ export class HostTransport implements LinkTransport {
   }
 
   /**
-   * Adds the mark of the host. A *presence*, which says that a broker can be reached, has a special name in each host.
+   * Adds the mark of the host. A *presence* is the announcement that a broker can be reached. It has a special name in
+   * each host in place of a destination.
    */
   readonly #toCanonical: Rename = (name) => (isPresence(name) ? presenceIn(this.host) : inHost(this.host, name));
 
@@ -84,7 +85,8 @@ export class HostTransport implements LinkTransport {
       const plain = renameAll(withStatedSeries(message), this.#toPlain);
       return this.#isBroken ? undefined : this.#inner.send(plain);
     }
-    // The link's filter keeps other hosts out, but a message may have been bound before the link changed its host.
+    // The link's filter keeps other hosts out, but a message may have been *bound*, which means given its number on the
+    // link, before the link changed its host.
     if (hostOf(message.message.destination) !== this.host) return this.#break(otherHost);
     this.#inner.send(this.host === defaultHost ? message : renameAll(message, plainName));
   }

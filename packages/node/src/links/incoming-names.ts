@@ -23,7 +23,10 @@ export interface IncomingNamesPorts {
 export class IncomingNames {
   readonly #ports: IncomingNamesPorts;
   readonly #isConnected: (link: string) => boolean;
-  /** The broker that last opened each link. Its `incarnation` tells it from another broker that states the same id. */
+  /**
+   * The broker that last opened each link. Its `incarnation`, a number that changes when a broker loses its data, tells
+   * it from another broker that states the same id.
+   */
   readonly #owners = new Map<string, { readonly host: string; readonly incarnation: number }>();
 
   constructor(ports: IncomingNamesPorts, isConnected: (link: string) => boolean) {
@@ -39,7 +42,10 @@ export class IncomingNames {
     this.#owners.delete(link);
   }
 
-  /** Returns the name of the link that the hello opens in that host, or the reason to refuse it. */
+  /**
+   * Returns the name of the link that the *hello*, the first message of a connection, opens in that host, or the reason
+   * to refuse it.
+   */
   claim(hello: LinkHello, host: string): { readonly name: string } | { readonly refusal: string } {
     const { incarnation } = hello;
     const name = this.#choose(hello, host);
@@ -52,6 +58,7 @@ export class IncomingNames {
     return { name };
   }
 
+  /** Chooses between the `plain` name, such as `lyon/hub`, and the `hosted` one, such as `lyon/hub@shop`. */
   #choose(hello: LinkHello, host: string): string {
     const { hasSeries, hostOfBound } = this.#ports;
     const plain = incomingLinkName(hello);

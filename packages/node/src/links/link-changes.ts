@@ -1,4 +1,9 @@
-/* Compares the links of two configurations, for a reload and for its preview. `before` has the links by name. */
+/*
+ * Compares the links of two configurations, for a reload and for its preview. `before` has the links by name.
+ *
+ * Settings are compared as JSON, so the order of keys and of list entries counts. A link whose values only have another
+ * order counts as changed, and a reload restarts it.
+ */
 import type { LinkDetails, LinkFilter } from '@lockstep/core';
 
 import { formatList, formatQuantity } from '../explain/wording.ts';
@@ -22,7 +27,10 @@ export function compareLinks(before: ReadonlyMap<string, LinkSettings>, after: r
   };
 }
 
-/** A link that gets another filter. `warning` is null if the new filter stops no topic that passes now. */
+/**
+ * A link that is new or gets another *filter*, which says which destinations may use it. `warning` is null if the new
+ * filter stops no topic that passes now.
+ */
 export interface FilterChange {
   readonly link: string;
   readonly filter: LinkFilter;
@@ -44,7 +52,10 @@ export function compareFilters(
   });
 }
 
-/** Lists the links whose connections the changes end, each with a reason for the operator. */
+/**
+ * Lists the links whose connections the changes end, each with a reason for the operator. `bound` counts the messages
+ * that have left their queues for a link and lack the other broker's answer.
+ */
 export function describeEndedLinks(
   { removed, renewed, restartsAll }: LinkChanges,
   links: readonly LinkDetails[],

@@ -31,7 +31,10 @@ export interface LinkConnectorPorts extends LinkWirePorts {
   readonly checksInvariants: boolean;
 }
 
-/** State of a link to another product that outlives its connections. */
+/**
+ * State of a link to another product that outlives its connections. `connection` is the latest one, which may have
+ * ended.
+ */
 interface BridgedLink {
   readonly memory: BridgeMemory;
   readonly queues: RabbitQueues;
@@ -71,6 +74,7 @@ export class LinkConnector {
     const { clock, dial } = this.#ports;
     const client = await dial(link);
     if (link.peer === 'lockstep') {
+      // The STOMP client has only logged in. The link takes over its stream, with the bytes that have arrived since.
       const resumed = client.release((stream) => new ResumedConnection(stream, clock));
       return wrapLockstepConnection(resumed, this.#ports);
     }
@@ -111,6 +115,9 @@ export class LinkConnector {
       checksInvariants,
       sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,
     });
+    // `marks` makes the random ids by which an ActiveMQ's frames are told apart. `converts` asks it for map and object
+    // messages as JSON. `listed` and `admits` decide how the `reply-to` and the original destination of a fetched
+    // message are read.
     const ports = {
       clock,
       // All further connections go to the address of the first one. The other addresses of the URI may belong to

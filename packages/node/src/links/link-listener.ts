@@ -66,6 +66,7 @@ export class LinkListener {
     const master = this.#node.master();
     if (master === null) return;
     for (const incoming of this.#incoming)
+      // A link without an entry is not relayed, or not yet, and stays.
       if ((this.#relayedTo.get(incoming) ?? master) !== master) incoming.connection.destroy();
   }
 

@@ -11,12 +11,18 @@ interface LoggedState {
 /** Further reasons for the same outage are not logged. */
 const reasonsMax = 5;
 
-/** Logs when a link goes up or down, once each time instead of at every attempt to connect. */
+/**
+ * Logs when a link goes up or down, once each time instead of at every attempt to connect. It also publishes an
+ * *advisory*, a message by which clients can watch the broker: `started` when a link goes up, and `stopped` when one
+ * that was up goes down.
+ */
 export class LinkLogger {
   readonly #log: Logger;
   readonly #isConfigured: (link: string) => boolean;
   readonly #advise: (advisoryEvent: AdvisoryEvent) => void;
+  /** By link. */
   readonly #logged = new Map<string, LoggedState>();
+  /** A link may have changed since `logChanges` last read the links. */
   #isCheckDue = true;
   #isReconnectTimeOver = false;
 
@@ -32,7 +38,9 @@ export class LinkLogger {
     this.#isCheckDue = true;
   }
 
-  /** Resets the state for another mastership, which logs its links itself. */
+  /**
+   * Resets the state for another *mastership*, the period in which a node is the master. Each logs its links itself.
+   */
   reset(): void {
     this.#logged.clear();
     this.#isReconnectTimeOver = false;
@@ -72,7 +80,8 @@ export class LinkLogger {
 
   /**
    * Returns the reason to log for a link that has bound messages and has never failed in this mastership: it was
-   * removed from the configuration, or its broker has not connected since the master changed.
+   * removed from the configuration, or its broker has not connected since the master changed. `bound` counts the
+   * messages that have left their queues for the link and lack an answer. Undefined: there is nothing to log.
    */
   #describeOrphan(name: string, bound: number): string | undefined {
     if (!this.#isReconnectTimeOver || this.#isConfigured(name) || bound === 0) return undefined;

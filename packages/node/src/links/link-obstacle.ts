@@ -9,7 +9,9 @@ export interface LinkObstacle extends BridgeObstacle {
 /** Cause and remedy in words. `isOutgoing`: the messages wait here, not at the other broker. */
 export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean; reason: string; remedy: string } {
   const { link, destination, kind } = obstacle;
-  // If the cause is a refusal of this broker, it begins with the destination, which the texts below name themselves.
+  // If the cause is a refusal of this broker, core's `model/refusals.ts` has worded it for a client, for example
+  // "/queue/a: LIMIT; try again later". The texts below name the destination and the remedy themselves, so both parts
+  // are removed. These two patterns must follow any change of that wording.
   const cause = obstacle.cause.replace(/^\/\S*: /, '').replace('; try again later', '');
   const incoming = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
     return { isOutgoing: false, reason: `link ${link} ${what} (${cause})`, remedy };

@@ -5,6 +5,13 @@
  *
  * A link to another product has a *bridge* as its far end, which translates to plain STOMP. Only a *duplex* link, or
  * one that *drains* queues of the other broker, brings messages to the connecting side.
+ *
+ * A link normally sends only what the other broker's consumers want, their *demand*. The settings add to that:
+ *
+ * - `peer` is the kind of the other broker. `lockstep` and `activemq` report their demand, and `stomp` does not.
+ * - `include` and `exclude` are the *filter*: the destinations that may use the link. An empty `include` admits all.
+ * - `statics` are the *static queues*, whose messages go to the other broker even without demand there.
+ * - `drains` are queues of another product whose messages all come here, even without demand here.
  */
 import { plainName } from '@lockstep/kernel';
 import { bridgeWindowBytes } from '@lockstep/federation';
@@ -15,7 +22,12 @@ import type { BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } fro
 import type { LinkSettings } from './link-settings.ts';
 import { replyQueuesOf } from './rabbit-queues.ts';
 
-/** Options that the configuration does not offer. */
+/**
+ * Options that the configuration does not offer. A pause begins at `ms`, and doubles up to `msMax`. `refusalPause`
+ * follows a message that the other broker has refused. Demand is announced every `announceEveryMs`, in parts of
+ * `announcedRoutesMax` routes. After a link has been down for `rerouteAfterMs`, its topic messages may take another
+ * link.
+ */
 const commonLinkOptions = {
   reconnect: { ms: 100, msMax: 5000 },
   refusalPause: { ms: 1000, msMax: 60_000 },
@@ -24,13 +36,15 @@ const commonLinkOptions = {
   rerouteAfterMs: 10_000,
 } as const;
 
-/** This and the next default apply to a broker without links of its own. */
+/** The most links that a message may cross. This and the next default apply to a broker without links of its own. */
 const networkTtl = 8;
+/** How long a message waits before it returns to a broker that it has passed. The wait doubles with each visit. */
 const replayDelayMs = 100;
 /** The longest wait of a message that moves back and forth between brokers. */
 const replayDelayMsMax = 60_000;
 /** After this time, subscribers behind a broken link miss messages. Durable subscriptions miss none. */
 const holdMs = 60_000;
+/** The most messages that an incoming link sends without a confirmation. */
 const inFlightMax = 4000;
 /**
  * The pause after a refusal is short and fixed for a link to another product, because its bridge has its own pauses.
@@ -65,15 +79,20 @@ export function outgoingLinkOptions(
   };
 }
 
-/** The filter for the messages that this broker sends over a configured link. */
+/**
+ * The filter for the messages that this broker sends over a configured link. It excludes the drained queues, so that
+ * their messages do not go back. The two other uses of `filterOf` need not: the bridge's filter concerns the messages
+ * that come here, and a hello goes to a Lockstep broker, for which the configuration allows no `drains`.
+ */
 export function linkFilterOf(link: LinkSettings): LinkFilter {
   const { include, exclude } = filterOf(link);
   return new LinkFilter({ include, exclude: [...exclude, ...link.drains] }, link.localHost);
 }
 
 /**
- * The destinations that may use the link. For a remote broker that does not announce demand, the listed ones are
- * included.
+ * The destinations that may use the link. With `peer: stomp`, it includes the static queues too, and the queues here
+ * that stand for a RabbitMQ's reply queues (`replyQueuesOf`). So its `include` is never empty, and admits only what is
+ * named.
  */
 function filterOf({ name, peer, include, exclude, statics }: LinkSettings): LinkFilterOptions {
   return { include: peer === 'stomp' ? [...include, ...statics, replyQueuesOf(name)] : include, exclude };
@@ -81,6 +100,8 @@ function filterOf({ name, peer, include, exclude, statics }: LinkSettings): Link
 
 /**
  * The part of the bridge's options that follows from the configuration and from the remote broker's CONNECTED frame.
+ * The bridge announces its `listed` destinations to the link as demand of the remote broker. These are the static
+ * queues, and also all of `include` if that broker does not report its consumers.
  */
 export function bridgeOptions(
   link: LinkSettings,
@@ -150,7 +171,7 @@ export function incomingLinkOptions(name: string, hello: LinkHello, host: string
   };
 }
 
-/** Options of the whole network, although each link can configure them. */
+/** Options that all links of this broker share, although each link can configure them. The shortest delay applies. */
 export function networkOptions(links: readonly LinkSettings[]): BrokerLinksOptions {
   const ms = Math.min(...links.map((link) => link.replayDelayMs), links.length === 0 ? replayDelayMs : Infinity);
   return { networkTtl: networkTtlOf(links), replayDelay: { ms, msMax: Math.max(ms, replayDelayMsMax) }, holdMs };

@@ -100,6 +100,7 @@ export class LinkService {
     return order.type === 'pause' ? { done: true, warning: forgottenPause } : outcome;
   }
 
+  /** Adds to each link the `further` ones: the links between other brokers behind it. */
   #withFurtherLinks(): readonly LinkView[] {
     const { furtherLinks } = this.#links;
     return this.local.map((link) => {
@@ -135,7 +136,8 @@ export class LinkService {
       const reason = 'the change was not committed in time and may still take effect: check the link and try again';
       return { done: false, why: 'unknown', reason };
     }
-    // The state replaces a pause from before the feature level. The link takes its new state at once.
+    // The log now says whether the link is paused. So `false` is right for a pause too: it only clears an older pause
+    // in this node's memory. The call also makes the link take its state from the log at once.
     this.#links.pauseInMemory(order.link, false);
     return { done: true };
   }
@@ -146,6 +148,7 @@ export class LinkService {
   }
 }
 
+/** `withoutCredentials` leaves `…@` in place of a login and passcode, and this function removes that too. */
 function withoutSecrets(uri: string): string {
   return withoutCredentials(uri).replaceAll('…@', '');
 }

@@ -1,5 +1,6 @@
 import type { Exchange } from '@lockstep/kernel';
 
+/** The kinds of the other broker. `stomp` is RabbitMQ or any other STOMP broker. */
 export const linkPeers = ['lockstep', 'activemq', 'stomp'] as const;
 export type LinkPeer = (typeof linkPeers)[number];
 
@@ -19,14 +20,15 @@ export interface LinkSettings {
   readonly uri: string;
   /** Messages also come from the other broker. */
   readonly duplex: boolean;
-  /** Patterns of destinations; empty: everything. */
+  /** Patterns of the destinations that may use the link; empty: everything. */
   readonly include: readonly string[];
   /** The exchanges whose patterns are in `include`. Absent: none. */
   readonly exchanges?: readonly LinkedExchange[];
+  /** Patterns of the destinations that may not use the link, even if `include` has them. */
   readonly exclude: readonly string[];
   /** Queues whose messages take the link although the other broker has announced no consumer. */
   readonly statics: readonly string[];
-  /** Queues of the other broker whose messages come here unasked. */
+  /** Queues of another product whose messages all come here, even without consumers here. None of them goes back. */
   readonly drains: readonly string[];
   /** The most links that a message may cross on its way to a consumer. */
   readonly networkTtl: number;

@@ -37,26 +37,31 @@ export interface EstablishedTransport {
 export const heartBeatMs = 5000;
 
 /**
- * The steps of `LinkWirePorts.demandTurns` in one turn of the event loop. With more, the master would write interests
- * to its log faster than it applies them, and the receipts of its clients would wait behind them.
+ * The steps of `LinkWirePorts.demandTurns` in one turn of the event loop. With more, the master would write
+ * *interests*, the entries which say that another broker wants a topic, to its log faster than it applies them. The
+ * receipts of its clients would wait behind them.
  */
 export const demandStepsPerTurn = 1;
 
 /**
- * A link waits behind the other links for its first large frame, and then goes first until it has had this many. When
- * all branches connect to a new master, each is therefore served as soon as its own subscriptions are known. If the
- * links took turns, all of them would be served only at the end.
+ * A *large* frame is a long message of the protocol, usually an announcement. A link waits behind the other links for
+ * its first one, and then goes first until it has had this many. When many brokers connect to a new master, each is
+ * therefore served as soon as its own subscriptions are known. If the links took turns, all of them would be served
+ * only at the end.
  */
 const largeFramesInRow = 20;
 
 export interface LinkWirePorts {
   readonly clock: Clock;
   /**
-   * The work that can change thousands of routes: a large announcement, or the loss of a connection. All links of a
-   * node share this queue, because a hub can get such work from all its branches at once (ADR 0063).
+   * The work that can change thousands of routes: a large *announcement*, in which a broker says what its consumers
+   * want, or the loss of a connection. All links of a node share this queue, because it can get such work from all its
+   * neighbours at once (ADR 0063). `runLater` adds work at the end of the queue, and `runNext` at its head.
    */
   readonly demandTurns: TurnQueue;
-  /** See `MasterLinksOptions.demandBytesMax`. Absent: no limit. */
+  /**
+   * The most memory that a parsed message of the protocol may take. A larger one ends the connection. Absent: no limit.
+   */
   readonly demandBytesMax?: number;
 }
 
@@ -65,6 +70,8 @@ export interface LinkWirePorts {
  *
  * `LinkConnection` reads and writes the frames, and has no clock. This function gives it heart-beats, and decides when
  * it may continue to read (`pull`): at the end of the turn, or in a step of `demandTurns` if the next frame is large.
+ *
+ * `relayed` is set if a slave relays the connection and names its virtual host in the first frame. It gets that host.
  */
 export function openLinkConnection(
   connection: Connection,
@@ -84,8 +91,8 @@ export function openLinkConnection(
     else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);
     else demandTurns.runNext(pullLarge);
   };
-  // A loss goes before all announcements, because the link binds messages to its connection until it learns of the
-  // loss.
+  // A loss goes before all announcements, because the link takes messages from their queues for this connection until
+  // it learns of the loss.
   const lost = (reason: string, refused: number | null): void => {
     const report = (): void => {
       demandTurns.spend();

@@ -18,18 +18,21 @@ export interface LinkView extends LinkDetails {
   readonly configured: 'here' | 'there' | 'nowhere';
   /** The URI that this broker connects to, without login and passcode; null: the other broker connects. */
   readonly uri: string | null;
-  /** Messages pass in both directions. */
+  /** Messages pass in both directions; null: the link is not configured here. */
   readonly duplex: boolean | null;
   /** The virtual host that it serves here; absent: the default one, or it is not known. */
   readonly localHost?: string;
   /** Set if other brokers behind this link have links between them. It is not known whether those links are up. */
   readonly further?: readonly FurtherLink[];
-  /** Set if the link drains queues of the other broker. */
+  /**
+   * Set if the link *drains* queues of the other broker: it fetches all their messages, with or without consumers here.
+   */
   readonly drained?: readonly DrainedQueue[];
   /** Set if a link to another product leaves messages where they are. */
   readonly obstacles?: readonly { readonly destination: string; readonly reason: string; readonly remedy: string }[];
 }
 
+/** `release` returns the bound messages of a link that is down to their queues. */
 export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
 
 export type LinkOutcome =
@@ -59,7 +62,11 @@ export function holdsUpTopic({ destination, topics = [] }: LinkRefusal, topic: s
   return destination === topic || topics.some((one) => DestinationPattern.parse(one)?.covers(topic) === true);
 }
 
-/** Describes the messages that stay here because a linked broker refuses them. */
+/**
+ * Describes the messages that stay here because a linked broker refuses them. `broker` is the neighbour that refuses
+ * them. If they are for a broker behind it, they wait there in that broker's *forward queue*, which is then the full
+ * one.
+ */
 export function describeRefusal({ link, broker, destination, addressee, topics = [destination] }: LinkRefusal): {
   reason: string;
   remedy: string;
@@ -76,7 +83,7 @@ export function describeRefusal({ link, broker, destination, addressee, topics =
   };
 }
 
-/** Describes a backlog with `isReplaced`. */
+/** Describes a backlog with `isReplaced`: its broker is connected again, but without its former data. */
 export function describeReplaced({ broker, messages, bytes }: RemoteBacklog): { reason: string; remedy: string } {
   return {
     reason: `broker ${broker} has connected as an unrelated cluster, without its former data. It gets new messages, and ${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for its former subscribers ${messages === 1 ? 'is' : 'are'} kept`,

@@ -6,7 +6,8 @@ import type { LinkedExchange } from './link-settings.ts';
 /**
  * Translates between the topics of this broker and the exchanges of a RabbitMQ that a link includes. An entry such as
  * /exchange/NAME/KEY stands for a topic or a pattern of topics here, and a message's routing key for the rest of its
- * topic's name.
+ * topic's name. Each `LinkedExchange` has a valid `pattern`, which names its topics here. If patterns overlap, a
+ * message is sent to the first exchange that covers its topic.
  */
 export class LinkedExchanges {
   readonly #byPattern: ReadonlyMap<string, LinkedExchange>;

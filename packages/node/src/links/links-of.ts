@@ -63,6 +63,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
         )
       );
     },
+    // The links that the log knows, for the time before they open. The callback says that no link has been added yet.
     absentLinks: () => {
       const { master } = broker;
       return master?.links ? absentLinks(master.links, () => false, master.timekeeping.beganMs) : [];
@@ -72,7 +73,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     pausedLinks: () => broker.replica.state.links.paused,
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
-      // A message that a repair has lost has no destination.
+      // A link's *series* has its *bound* messages, which wait for the other broker's answer. A repair of the log
+      // leaves a placeholder without a destination for a lost one.
       for (const { destination } of broker.master?.links?.state.seriesOf(link)?.items() ?? [])
         if (destination !== '') return hostOf(destination);
       return null;
@@ -105,6 +107,7 @@ function localStore(broker: Broker, link: string, host: string): LocalStore {
     bound: () => broker.master?.links?.state.seriesOf(link) ?? null,
     countFree: (queue) => {
       const capacity = broker.master?.links?.capacity.capacityFor(inHost(host, queue));
+      // `queueRoom` still includes the messages from links whose entries are proposed and not applied yet (`arriving`).
       return capacity === undefined ? 0 : capacity.queueRoom - capacity.arriving;
     },
     refusalOf: (destination, size) =>

@@ -27,7 +27,10 @@ const timeoutMs = 1000;
 /**
  * Lets `lockstep explain` follow a message over a link. Each broker gives a message its own id, and both know only its
  * `number` in the link's `series`. This class asks the remote broker for the id that belongs to that number, and
- * answers such questions from remote brokers.
+ * answers such questions from remote brokers. A *series* is the consecutive numbers of a link's messages, and `opened`
+ * tells the series of one link apart.
+ *
+ * Invariant: each question gets one answer, from the reply, the timeout or the end of the connection.
  */
 export class MessageLocator {
   readonly #ports: MessageLocatorPorts;

@@ -47,13 +47,19 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly broker: string;
   readonly logger: Logger;
   readonly isMaster: () => boolean;
-  /** The links of this mastership; null: see `MasterLinks.open`. */
+  /**
+   * Opens the links of this *mastership*, the period in which this node is the master. Null: the broker's identity is
+   * not committed yet, or its nodes have not reported their consumers.
+   */
   readonly open: (options: BrokerLinksOptions, connections: ConnectionPort) => BrokerLinks | null;
   /** The links that the log knows, for the time in which `open` fails. */
   readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
-  /** See `ReplicatedLinkState.paused`. */
+  /**
+   * The links that the log has paused. The set is replaced at each change, so `#followPauses` compares only its
+   * identity.
+   */
   readonly pausedLinks: () => ReadonlySet<string>;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
@@ -64,7 +70,7 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
   /** An event has arrived: call `flush` at the end of this turn of the event loop. */
   readonly wake: () => void;
-  /** See `LinkSources.announcedRoutesMax`. */
+  /** For simulations: replaces the option of that name in all links. */
   readonly announcedRoutesMax?: number | undefined;
   /** For tests: each `flush` compares the connections with the state of their links. */
   readonly checksInvariants: boolean;
@@ -74,8 +80,8 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
 const openRetryMs = 100;
 
 /**
- * The time that other brokers have to reconnect to a new master. After it, the master reports each link that has bound
- * messages and no connection.
+ * The time that other brokers have to reconnect to a new master. After it, the master reports each link that has no
+ * connection and has *bound* messages, which have left their queues and lack the other broker's answer.
  */
 const reconnectTimeMs = 60_000;
 
@@ -98,7 +104,10 @@ export class NodeLinks implements ConnectionPort {
   #settings: ReadonlyMap<string, LinkSettings>;
   /** The paused links of the replicated state that the open links know of. */
   #paused: ReadonlySet<string> = new Set();
-  /** Below feature level 11, the state has no pauses. Every member keeps them here, until its process ends. */
+  /**
+   * The state has pauses only once all members support them (feature level 11). Until then, every member keeps them
+   * here, until its process ends.
+   */
   readonly #pausedInMemory = new Set<string>();
   readonly #locator: MessageLocator;
   /** Null: this node is not the master, or its links are not open. */
@@ -118,7 +127,10 @@ export class NodeLinks implements ConnectionPort {
    * value is the hello.
    */
   readonly #unnamed = new Map<LinkTransport, LinkHello | null>();
-  /** Links that other brokers have opened, each with its directions, filter and limits. */
+  /**
+   * Links that other brokers have opened, each with its directions, filter, limits and host as JSON. A link that
+   * reconnects with the same text continues, and any other is added anew.
+   */
   readonly #incomingDirections = new Map<string, string>();
   readonly #incomingNames: IncomingNames;
   /** Attempts to connect, by link. Only the latest attempt counts. */
@@ -152,17 +164,20 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.details ?? (this.#isOpening ? this.#ports.absentLinks() : []);
   }
 
-  /** See `MasterLinks.remoteDemand`. */
+  /** The other brokers that want the queue's messages now. */
   remoteDemand(queue: string): readonly RemoteCapacity[] {
     return this.#links?.remoteDemand(queue) ?? [];
   }
 
-  /** See `MasterLinks.lostDemand`. */
+  /** The other brokers that have had consumers of the queue. */
   lostDemand(queue: string): readonly LostDemand[] {
     return this.#links?.lostDemand(queue) ?? [];
   }
 
-  /** See `MasterLinks.refusals`. Links to other products know the cause, and have `obstacles` instead. */
+  /**
+   * The destinations whose messages other Lockstep brokers refuse. Links to other products know the cause, and have
+   * `obstacles` instead.
+   */
   get refusals(): readonly LinkRefusal[] {
     return (this.#links?.refusals ?? []).filter(
       ({ link }) => (this.settingsOf(link)?.peer ?? 'lockstep') === 'lockstep',
@@ -186,7 +201,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#settings.get(link)?.localHost ?? this.#incomingNames.hostOf(link) ?? defaultHost;
   }
 
-  /** See `MasterLinks.awayBacklogs`. */
+  /** The topic messages that are kept for each broker that is unreachable, or has returned without its data. */
   get awayBacklogs(): readonly RemoteBacklog[] {
     return this.#links?.awayBacklogs ?? [];
   }
@@ -271,6 +286,8 @@ export class NodeLinks implements ConnectionPort {
    * master. `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
    */
   accept(connection: Connection, host: string | null = defaultHost): void {
+    // `link` is the connection, wrapped so that it reaches only one virtual host. It belongs to no link until its
+    // hello.
     const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
     const link = new HostTransport(host ?? defaultHost, this.#ports, this.#events, (events) =>
       openLinkConnection(connection, false, this.#ports, events, relayed),
@@ -311,6 +328,7 @@ export class NodeLinks implements ConnectionPort {
     this.#logger.logChanges(this.#links);
     this.#turnTimer.schedule(this.#links.nextTurnInMs);
     if (this.#ports.checksInvariants) this.#checkInvariants(this.#links);
+    // The broker takes a new *incarnation*, the number by which others notice a loss of data, so all links begin again.
     if (this.#links.isOutdated) this.#restart(faultTexts.outdated);
   }
 
@@ -353,7 +371,7 @@ export class NodeLinks implements ConnectionPort {
     this.#reportEvent(name, { type: this.#isPaused(name) ? 'pause' : 'resume' });
   }
 
-  /** See `MasterLinks.release`. */
+  /** Returns the bound messages of a link that is down to their queues. False: nothing has happened. */
   release(name: string): boolean {
     const done = this.#links?.release(name) ?? false;
     if (done) this.#incomingDirections.delete(name);
@@ -362,6 +380,7 @@ export class NodeLinks implements ConnectionPort {
     return done;
   }
 
+  /** Starts an attempt to connect a configured link. `#links` gets the result as `connected` or `disconnected`. */
   connect(name: string): void {
     const { dial } = this.#ports;
     const link = this.#settings.get(name);
@@ -393,6 +412,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#connections.get(name)?.unsentBytes ?? 0;
   }
 
+  /** Closes the link's connection, and makes a running attempt to connect outdated. */
   close(name: string, reason: string): void {
     this.#attempts.set(name, (this.#attempts.get(name) ?? 0) + 1);
     this.#logger.scheduleCheck();

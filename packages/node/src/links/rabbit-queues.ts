@@ -16,6 +16,7 @@ import {
  */
 const conflictPattern = /(?:inequivalent arg '[^']*' for|exclusive access to locked) queue '(.*)' in vhost/;
 const missingPattern = /no queue '(.*)' in vhost/;
+/** An error that names a queue, exchange or topic is about the destination, and not about a message. */
 const namedPattern = /(?:queue|exchange|topic) '.*' in (?:vhost|exchange)/;
 
 /** After RabbitMQ has reported such a conflict, new connections assume for this long that the queue exists. */
@@ -70,7 +71,11 @@ export class RabbitQueues {
     return `${this.#replyPrefix}${escaped}`;
   }
 
-  /** Learns from the text of an ERROR, and returns what it is about. */
+  /**
+   * Learns from the text of an ERROR, and returns what it is about. `address`: the queue exists with other arguments,
+   * and `addressOf` now has an address that works. `destination`: it names the destination. `unknown`: a message may be
+   * the cause.
+   */
   learnFromError(error: string, nowMs: number): 'address' | 'destination' | 'unknown' {
     const [, existing] = conflictPattern.exec(error) ?? [];
     if (existing !== undefined && !this.#isPredeclared(existing, nowMs)) {
@@ -86,6 +91,7 @@ export class RabbitQueues {
     return nowMs - (this.#predeclared.get(name) ?? -Infinity) < predeclaredMs;
   }
 
+  /** For a reply queue, this reverses `localReplyTo`. All characters that it escapes have codes from %20 to %3F. */
   #toAddress(destination: string): string {
     if (!destination.startsWith(this.#replyPrefix)) return toRabbitAddress(destination);
     const name = destination.slice(this.#replyPrefix.length);

@@ -35,8 +35,9 @@ export interface RemoteConnectionPorts {
   readonly dial: () => Promise<ClientConnection>;
   /** null: the remote broker is not RabbitMQ. */
   readonly rabbit: RabbitQueues | null;
-  /** The source of the marks for `ActiveMqParser`; null: the remote broker is not ActiveMQ. */
+  /** The source of the random `#mark` of each connection; null: the remote broker is not ActiveMQ. */
   readonly marks: Random | null;
+  /** The exchanges of a RabbitMQ that stand for topics here. */
   readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
@@ -72,6 +73,7 @@ export class RemoteConnection {
   readonly #unconfirmed = new Set<string>();
   /** The subscriptions to exchanges, by their ids. They end with the connection. */
   readonly #exchanges = new Map<string, LinkedExchange>();
+  /** Set once DISCONNECT is written. */
   #disconnectTimer: Timer | null = null;
   #isOver = false;
 
@@ -178,6 +180,7 @@ export class RemoteConnection {
     }
     const { rabbit, clock } = this.#ports;
     const reason = toClientError(frame).message;
+    // The frame is an error. If it answers a SUBSCRIBE, only that subscription fails; any other ends the connection.
     if (isSubscription) this.#report({ type: 'refused', subscription: id, reason });
     else this.#lose(reason, rabbit?.learnFromError(reason, clock.monotonicMs()) ?? 'unknown');
   }
@@ -189,6 +192,8 @@ export class RemoteConnection {
     const destination = frame.header('destination') ?? '';
     const exchange = this.#exchanges.get(subscription);
     const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
+    // A remote sender can fake a dead letter's original destination, so only a single name that the link admits is
+    // believed.
     const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);
     const message = {
       ...readRelayedMessage(frame, clock.wallMs(), localReplyTo, mayReach),
@@ -197,6 +202,7 @@ export class RemoteConnection {
       origin: '',
       to: [],
     };
+    // The digests tell apart messages to which a JMS property has given the same id. They stay empty for RabbitMQ.
     const delivery = {
       subscription,
       ack: frame.header('ack') ?? id,

@@ -8,17 +8,22 @@ const firstPauseMs = 1000;
  *
  * Any linked broker can claim that, and a renewal restarts the links of all virtual hosts. A true claim follows a
  * restore and is rare, so after each renewal that a link of a host has caused, that host must wait before the next one.
- * The wait doubles each time.
+ * The wait doubles each time. It has no upper limit, and starts again at `firstPauseMs` only with a new process. A wait
+ * grows long only through many renewals: after 10 it is about 9 minutes.
  */
 export class RenewalPacer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** By virtual host: the length and the end of its last wait. */
   readonly #pauses = new Map<string, { readonly ms: number; readonly endMs: number }>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
   }
 
-  /** Calls `renew` unless the host has to wait. Returns whether the broker takes a new incarnation. */
+  /**
+   * Calls `renew` unless the host has to wait. Returns whether the broker takes a new incarnation. A `renew` that
+   * returns false starts no wait.
+   */
   pace(host: string, renew: () => boolean): boolean {
     const last = this.#pauses.get(host);
     const nowMs = this.#clock.monotonicMs();

@@ -16,6 +16,7 @@ type Proposal = () => boolean;
 export class WaitingProposals {
   readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
   readonly #waiting: { readonly proposal: Proposal; readonly unstored: ForwardedMessage | null }[] = [];
+  /** The memory of the non-stored messages in `#waiting`. */
   #unstoredBytes = 0;
 
   constructor(drops: Pick<UnstoredMessages, 'countDropped'>) {
@@ -28,7 +29,8 @@ export class WaitingProposals {
 
   /**
    * Makes the proposal now, or after those that wait. `unstored` is set if the proposal passes on a non-stored message
-   * from a link. No window limits such messages, so one is dropped if too many bytes of them wait already.
+   * from a link: one that its sender does not keep. The sender's limit on unconfirmed messages does not apply to these,
+   * so one is dropped if too many bytes of them wait already.
    */
   add(proposal: Proposal, unstored: ForwardedMessage | null = null): void {
     if (this.isEmpty && proposal()) return;
@@ -42,7 +44,10 @@ export class WaitingProposals {
     while (this.#waiting[0]?.proposal() === true) this.#unstoredBytes -= memoryOf(this.#waiting.shift()!.unstored);
   }
 
-  /** Forgets all that waits. The senders repeat their stored messages, so only the non-stored ones are lost. */
+  /**
+   * Forgets all that waits. The senders repeat their stored messages, so only the non-stored ones are lost. Call it
+   * when the links end. It leaves `#unstoredBytes` as it is, so the object must not be used again.
+   */
   close(): void {
     for (const { unstored } of this.#waiting.splice(0))
       if (unstored !== null) this.#drops.countDropped(unstored, 'link-down');

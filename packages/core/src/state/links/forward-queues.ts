@@ -8,7 +8,11 @@
  * follows. After a refusal, `addForward` puts it back.
  *
  * Invariant: a queue's *account*, which counts the messages that enter and leave, still has a message while a link
- * holds it. Each queue and each copy holds one reference to the record.
+ * holds it. Each queue and each copy holds one reference to the record. `retainShared` takes such a reference, and the
+ * log keeps the record while one exists.
+ *
+ * A queue's `list` has a cursor. `find` and `findFrom` move it, and `found`, `position`, `size` and `dropFound` refer
+ * to the message at it. Each message of a forward queue has `traits` with `forward`.
  */
 import { forwardQueueName, isForwardQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
@@ -32,6 +36,7 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
   const { links, messages, accounts } = state;
   const { topic, arrivedMs, position, size } = copy;
   const way = messages.forwardWays.share(copy);
+  // Messages expire only after `beginForwardQueues`; 0: never.
   const expiresAtMs = links.hasQueues ? copy.expiresAtMs : 0;
   for (const [broker, number] of copy.to) {
     const queue = messages.queue(forwardQueueName(topic, broker));
@@ -46,6 +51,7 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
     messages.retainShared(position, size);
     messages.add(queue, defaultPriority, position, size, sharedFlag, traits);
     // The message is older than the entry that is being applied, so readers of the queue may have passed its place.
+    // `changes.late` tells the links, and exists only on the master.
     if (how !== 'new' && position < state.applied) messages.lateArrivals.add(queue, position);
     if (position < state.applied)
       links.changes?.late.push({ queue: queue.name, position, isOversized: how === 'oversized' });

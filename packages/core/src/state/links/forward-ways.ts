@@ -32,6 +32,7 @@ export class ForwardWays {
     this.#costs = costs;
   }
 
+  /** Whether a message of the topic waits in a forward queue. */
   hasTopic(topic: string): boolean {
     return this.#firstByTopic.has(topic);
   }
@@ -49,7 +50,7 @@ export class ForwardWays {
     return created;
   }
 
-  /** Counts a message that enters (1) or leaves (-1) a forward queue. */
+  /** Counts a message that enters (1) or leaves (-1) a forward queue. `shared` must be a result of `share`. */
   count(shared: ForwardWay, sign: 1 | -1): void {
     const way = shared as SharedWay;
     way.references += sign;

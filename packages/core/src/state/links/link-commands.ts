@@ -51,6 +51,10 @@ type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
  *
  * Invariants: a bound message holds one reference to its record in the log, until it is deleted or returns. An outdated
  * entry has no effect, because a new master may propose its predecessor's entries again.
+ *
+ * `retainShared` takes such a reference, and `releaseShared` gives it up. A queue's *account* counts the messages that
+ * enter and leave it, and still has a bound message. `links.changes` exists only on the master, and tells its links
+ * what an entry has done. An *incarnation* is a number that rises when a broker loses data.
  */
 export class LinkCommands {
   readonly #state: ReplicatedState;
@@ -79,6 +83,7 @@ export class LinkCommands {
     const links = this.#links;
     switch (entry.type) {
       case 'setIncarnation':
+        // `after` is the incarnation that the entry replaces, so a repeated entry has no effect.
         if (links.self.incarnation === entry.after) links.setIdentity(entry.self);
         break;
       case 'openSeries':
@@ -159,6 +164,7 @@ export class LinkCommands {
     const mine = routing.to.find(([broker]) => broker === self);
     const route = `${receivedSeriesKey(series)} ${routing.path.join()}`;
     const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], route);
+    // A message that names only this broker goes no further.
     const forward = routing.to.length === 1 && mine !== undefined ? null : this.#relay(part, routing, self);
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
     this.#store(part, isNew ? queues : [], forward, history);
@@ -167,7 +173,8 @@ export class LinkCommands {
 
   /**
    * A received message may also be addressed to brokers behind this one. Returns the copy for them; null: none of them
-   * gets it.
+   * gets it. It leaves out the brokers whose forward queues the master has found full (`routedBrokers`), and those that
+   * the links' filters cut off (`isExcluded`). `routed.delete` lets a broker that is named twice pass only once.
    */
   #relay(
     { destination, position, size, attributes }: TransactionPart,
@@ -199,6 +206,8 @@ export class LinkCommands {
     history: Required<DeliveryHistory> | null,
   ): void {
     const priority = attributes?.priority ?? defaultPriority;
+    // `counts` packs the number of deliveries and some flags. `nonPersistentFlag` is only for a message sent to a
+    // queue.
     let counts = flagsOf(attributes) & ~(isTopic(destination) ? nonPersistentFlag : 0);
     let traits = traitsOf(attributes, timestampMs);
     if (history !== null) {
@@ -223,9 +232,9 @@ export class LinkCommands {
 
   /**
    * Handles a series that this broker knows under another key, because it began in another virtual host, or before the
-   * hosts were separated. Its progress is copied to the key of `id` and marked as ended, so the sender settles what has
-   * arrived and opens a new series. The original stays as it is, because the sender may be a different broker that only
-   * states the same id.
+   * keys contained the host (`separatesHosts`). Its progress is copied to the key of `id` and marked as ended, so the
+   * sender settles what has arrived and opens a new series. The original stays as it is, because the sender may be a
+   * different broker that only states the same id.
    */
   #adoptProgress(id: SeriesId): void {
     const { received, separatesHosts } = this.#links;
@@ -259,7 +268,11 @@ export class LinkCommands {
 
   /**
    * Moves messages from their queues into the link's series. If a message or the series is gone, the master learns of
-   * it through `changes`, and takes the message's credit back.
+   * it through `changes`, and takes the message's credit back. *Credit* is the number of messages that the receiver
+   * allows.
+   *
+   * A message of a group (`group` is not 0), or one for an exclusive consumer, makes the link the owner of that group
+   * or queue. `onUnchanged` reports that a message stays in its queue after all.
    */
   #bind({ type, link, messages }: Entry<'bind' | 'bindExclusive'>): void {
     const series = this.#links.bound.get(link)?.series;
@@ -319,7 +332,11 @@ export class LinkCommands {
    * `#reroute` has already put it back into its forward queues.
    *
    * `isDoubtful`: the receiver may have delivered messages for which it has not answered, so these count as
-   * redelivered.
+   * redelivered. A topic copy has no field for that mark, so `doubtfulThrough` marks all copies up to its position.
+   *
+   * `gone` has the messages that the receiver has stored, and `back` the others. `sentHistory` leaves out what was
+   * never sent: the placeholders of a repair (`isGap`), and the series by which old versions deleted messages
+   * (`isRemovalSeries`).
    */
   #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
     const rerouted = new Set<BoundCopy>();
@@ -350,7 +367,7 @@ export class LinkCommands {
 
   /**
    * Returns a message to its old place. A refusal of the message itself counts a delivery; the master limits the number
-   * of deliveries.
+   * of deliveries. If its temporary queue is gone (`admits`), the message is deleted.
    */
   #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null, broker: string): void {
     const { priority, counts, traits } = place!;

@@ -15,6 +15,7 @@ import { addForward, countCopyLeft, listForwards, takeForward } from './forward-
 
 /** What a log has lost besides single entries. */
 export interface LogLosses {
+  /** Unknown entries may have followed the last one that is left. */
   readonly isEndLost: boolean;
   /** Positions of messages whose records are missing. */
   readonly records: ReadonlySet<number>;
@@ -56,6 +57,10 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
  *
  * The repair calls `lose` for each lost entry, `apply` for each later entry about links, and `finish` at the end. Where
  * the outcome of a message is unknown, it is sent again rather than lost.
+ *
+ * A series has the numbers from `settled + 1` to `last`. Each `BoundCopy` in it has `place` if it comes from an
+ * ordinary queue, or `forward` if it comes from the *forward queues*, where topic messages wait for other brokers. An
+ * *incarnation* is a number that rises when a broker loses data, and makes its links begin new series.
  */
 export class LinkRecovery {
   /** The broker's id from its data directory. The state may lack the id, because the entry that sets it may be lost. */
@@ -70,7 +75,7 @@ export class LinkRecovery {
    * shows that the lost entry was a message.
    */
   readonly #unknown = new Set<number>();
-  /** By link: where its last ended series was opened. */
+  /** By link: the log position at which its last ended series was opened. A late note must not restore that series. */
   readonly #ended = new Map<string, number>();
   readonly #unforwarded = new Set<number>();
 
@@ -118,15 +123,17 @@ export class LinkRecovery {
   lose(position: number): void {
     this.#isActive = true;
     this.#unknown.add(position);
-    // The lost entry may have been a topic message that used up a number for any broker.
+    // The lost entry may have been a topic message that used up a number for any broker. Later topic messages therefore
+    // get numbers above all ordinary ones, so that no receiver takes them for repetitions.
     this.#state.links.numberOffset = renumberedFrom;
   }
 
   apply(entry: LinkEntry, note: SeriesNote | null): void {
     const { links } = this.#state;
     if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
-      // Two kinds of `setIncarnation` finish the recovery: that for the broker's first link, and that of a master which
-      // has found the repair unfinished. An entry with a note is only a renewal, whose master knew nothing of the loss.
+      // `after` is the incarnation that the entry replaces. Two kinds of `setIncarnation` finish the recovery: that for
+      // the broker's first link (`after` is 0), and that of a master which has found the repair unfinished (the id
+      // stays). An entry with a note only raises the incarnation, and its master knew nothing of the loss.
       if (note === null && (entry.after === 0 || entry.self.broker === links.self.broker))
         this.finish(0, noFurtherLosses);
       return links.setIdentity(entry.self);
@@ -172,8 +179,10 @@ export class LinkRecovery {
     this.#markQueued(Infinity, () => false);
     for (const link of links.bound.keys()) this.#markBound(link, Infinity);
     copies.setReturned();
-    // A proposal sequence whose `openSequence` entry is lost is not ended by a new epoch, but only when its lease
-    // expires. Its marks are cleared, because that expiry would mark new messages as redelivered too.
+    // A *proposal sequence* is the numbered commands of one node, and its `registrations` name the queues whose
+    // messages that node's clients may hold. A sequence whose `openSequence` entry is lost has an empty `run`. A new
+    // process of the node does not end it, but only the expiry of its lease. Its registrations are cleared, because
+    // that expiry would mark new messages as redelivered too.
     for (const sequence of proposalSequences.byNode.values())
       if (sequence.run === '') sequence.registrations = new Set();
   }
@@ -184,7 +193,10 @@ export class LinkRecovery {
     this.#state.links.numberOffset = 0;
   }
 
-  /** Makes up for a lost `setIncarnation`, `endSeries` or `openSeries`. */
+  /**
+   * Makes up for a lost `setIncarnation`, `endSeries` or `openSeries`. It opens no series that has ended, and none that
+   * is older than the link's present one.
+   */
   #restoreSeries(id: SeriesId): void {
     const { links } = this.#state;
     if (id.incarnation > links.self.incarnation) links.setIdentity({ broker: id.broker, incarnation: id.incarnation });
@@ -199,7 +211,10 @@ export class LinkRecovery {
     links.bound.set(id.link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
   }
 
-  /** Binds the entry's messages under the numbers that follow the note's `last`. */
+  /**
+   * Binds the entry's messages under the numbers that follow the note's `last`. The numbers do not matter in a series
+   * by which old versions deleted messages (`isRemovalSeries`).
+   */
   #bind(entry: BindEntry, note: SeriesNote | null): void {
     for (const { position } of entry.messages) this.#unknown.delete(position);
     const { link } = entry;
@@ -314,7 +329,11 @@ export class LinkRecovery {
     }
   }
 
-  /** Replaces the bound messages with these records by gaps. */
+  /**
+   * Replaces the bound messages with these records by gaps. If no intact message is left to lend its record, the series
+   * becomes empty. A topic copy up to `reroutedUpTo` is also back in its forward queues, so `#dropForward` counts its
+   * loss.
+   */
   #dropCopies(link: string, records: ReadonlySet<number>): void {
     const { series, reroutedUpTo } = this.#state.links.bound.get(link)!;
     const intact = [...series.items()].find(({ position }) => !records.has(position));

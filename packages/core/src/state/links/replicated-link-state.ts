@@ -27,7 +27,7 @@ import { NetworkLinks } from '../../links/network-links.ts';
 /** The properties with which a queue's message returns to its old place. */
 export interface QueuePlace {
   readonly priority: number;
-  /** See `MessageChunk.counts`. */
+  /** The number of deliveries and the message's flags, packed into one number: see `MessageChunk.counts`. */
   readonly counts: number;
   readonly traits: MessageTraits | null;
 }
@@ -124,11 +124,11 @@ export class ReplicatedLinkState {
   /** This broker's identity for others. The incarnation is 0 until the broker has had a link. */
   #self: LinkedBroker = { broker: '', incarnation: 0 };
   #origin = '';
-  /** By link. */
+  /** By link. A link has at most one series. */
   readonly bound: Map<string, BoundLink> = new Map();
-  /** By `receivedSeriesKey`. */
+  /** By sender and link, which `receivedSeriesKey` joins into one key. */
   readonly received: Map<string, ReceivedSeries> = new Map();
-  /** By origin and virtual host. */
+  /** The numbers of the received topic messages, by virtual host and *origin*: the broker that has assigned them. */
   readonly seen: Map<string, ReceivedNumbers> = new Map();
   /** The last number assigned for each broker in each virtual host. */
   readonly numbers: Map<string, number> = new Map();
@@ -138,10 +138,14 @@ export class ReplicatedLinkState {
   /** The brokers that were set up with empty data, by `Founding.name`. */
   readonly foundings: Map<string, Founding> = new Map();
   readonly interests: RemoteInterests = new RemoteInterests();
-  /** The topics whose last durable subscription was deleted, in the order of these deletions. */
+  /**
+   * The topics whose last durable subscription was deleted, in the order of these deletions. A new master announces
+   * these ends again, for brokers that were away.
+   */
   readonly endedTopics: Set<string> = new Set();
   /** The links that operators have paused. The set is replaced and never changed, so a reader can notice a change. */
   paused: ReadonlySet<string> = new Set();
+  /** The number of `interests`. Only `setInterest` may change these, so that the count stays right. */
   #interestCount = 0;
   /** Number of interests that were set since this process began. Not part of the replicated state. */
   interestSetCount = 0;
@@ -178,7 +182,11 @@ export class ReplicatedLinkState {
     return this.queuesSince > 0;
   }
 
-  /** Whether the series and numbers of other brokers are kept by virtual host. Older entries replay without that. */
+  /**
+   * Whether the series and numbers of other brokers are kept by virtual host. That holds from feature level 6 on, and
+   * older entries replay without it. The *feature level* is the version of formats that all members of this broker
+   * support.
+   */
   get separatesHosts(): boolean {
     return this.#separatesHosts();
   }
@@ -265,7 +273,8 @@ export class ReplicatedLinkState {
 
   /**
    * Whether `networkLinks` has every link of this broker that has a series. A link is missing there if it has not
-   * connected since the upgrade to feature level 7.
+   * connected since the upgrade to feature level 7. A series by which old versions deleted messages (`isRemovalSeries`)
+   * belongs to no link.
    */
   hasAllLinks(networkLinks: NetworkLinks): boolean {
     return [...this.bound].every(
@@ -273,6 +282,9 @@ export class ReplicatedLinkState {
     );
   }
 
+  /**
+   * A temporary destination's name contains its owner's broker. That broker has one interest for all such destinations.
+   */
   #interestedIn(destination: string): readonly string[] {
     if (!isTemporary(destination)) return this.interests.brokersFor(destination);
     const home = homeBrokerOf(destination);
@@ -296,7 +308,10 @@ export class ReplicatedLinkState {
     return this.#self;
   }
 
-  /** The origin of this broker's own numbers. */
+  /**
+   * This broker's id and incarnation, as `broker/incarnation`. Its topic messages name it as the origin of their
+   * numbers.
+   */
   get origin(): string {
     return this.#origin;
   }

@@ -14,7 +14,9 @@ import type { MasterContext } from '../../master-context.ts';
 import type { LinkProposer } from '../link-proposer.ts';
 import type { OfferedMessage } from '../routing/message-router.ts';
 
-/** A forward queue that is not empty. `broker` is the broker for which its messages wait. */
+/**
+ * A forward queue that is not empty. `broker` is the broker for which its messages wait. `host` is its virtual host.
+ */
 export interface ForwardQueue {
   readonly name: string;
   readonly broker: string;
@@ -51,6 +53,9 @@ const purgedPerEntryMax = 4000;
  *
  * Invariant: the links see a note at once (`networkLinks`, `kept`), and `flush` proposes it until the log has accepted
  * it.
+ *
+ * To *bind* a message is to move it from the queue to a link, which gives it a number. A change takes effect in two
+ * steps: the master *proposes* an entry of the log, and the state changes when that entry is *applied*.
  */
 export class MasterForwards {
   readonly #context: MasterContext;
@@ -137,6 +142,7 @@ export class MasterForwards {
   next(queue: string, from: number): WaitingForward | null {
     const list = this.#context.state.queues.get(queue)?.list;
     if (list?.findFrom(from) !== true) return null;
+    // `findFrom` has moved the list to the message. Each message of a forward queue has `traits` with `forward`.
     const { forward, expiresAtMs } = list.found.traits!;
     const { way, arrivedMs } = forward!;
     const { topic: destination, path } = way;
@@ -176,8 +182,8 @@ export class MasterForwards {
   }
 
   /**
-   * Proposes to bind the messages to the link. They count as settling until then, so that nothing else takes them.
-   * False: the log accepts nothing now.
+   * Proposes to bind the messages to the link. Each must be in the forward queue of every broker in its `to`. Until the
+   * entry is applied, the dispatcher holds them, so they are `isLeaving`. False: the log accepts nothing now.
    */
   bind(link: string, messages: readonly TopicBinding[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
@@ -215,7 +221,8 @@ export class MasterForwards {
 
   /**
    * The queue's broker has come back with empty data, as a cluster whose first incarnation is `incarnation`. The
-   * queue's present messages stay for the former cluster. With 0, the queue stops keeping messages back.
+   * queue's present messages stay for the former cluster. With 0, the queue stops keeping messages back. An
+   * *incarnation* is a number that rises when a broker loses data.
    */
   keep(queue: string, incarnation: number): void {
     const founding = { name: queue, incarnation, through: this.#context.proposer.position };

@@ -20,7 +20,7 @@ interface Group {
 export interface QueueReading {
   /** Returns the first message at or after that position. */
   next(from: number): WaitingForward | null;
-  /** Whether later messages need not wait for this one. */
+  /** Whether later messages need not wait for this one, because it is leaving the queue or is too large to be sent. */
   isOutOfOrder(message: WaitingForward): boolean;
 }
 
@@ -38,6 +38,10 @@ function originOf({ path }: WaitingForward): string {
  *
  * For example, Nice keeps the prices p1 to p900 of Paris for Lyon, with 4 KB each. Its own alerts a1 to a20 follow,
  * with 100 bytes each. The link sends p1, a1 to a11, p2, a12 to a20, p3, p4 and so on.
+ *
+ * The link reads the queue in the order of log positions. Before it sends a message, it asks `findOvertaking` for one
+ * that goes first, and reports its choice to `noteChosen`. A *turn* is one pass of the event loop, and ends with
+ * `endTurn`.
  */
 export class OriginTurns {
   readonly #queue: QueueReading;
@@ -54,6 +58,7 @@ export class OriginTurns {
   #progress = 0;
   /** The positions that the link has chosen in this turn. The queue still has them. */
   readonly #chosen = new Set<number>();
+  /** The messages that `#findOldest` may still pass over in this turn. */
   #searchStepsLeft = 0;
 
   constructor(queue: QueueReading) {
@@ -65,7 +70,10 @@ export class OriginTurns {
     return this.#originOfTopic?.size ?? 0;
   }
 
-  /** Call it when the link has bound what it has chosen. False: more messages have to be assigned in the next turn. */
+  /**
+   * Call it when the link has proposed to take the chosen messages from the queue. It assigns new messages to groups.
+   * False: more messages have to be assigned in the next turn.
+   */
   endTurn(): boolean {
     this.#chosen.clear();
     this.#searchStepsLeft = examinedPerTurnMax;
@@ -86,6 +94,7 @@ export class OriginTurns {
   /** The link sends the message. */
   noteChosen(message: WaitingForward): void {
     const group = this.#groupOfOrigin.get(originOf(message));
+    // A single group shares the link with nobody, so its bytes need not be counted.
     if (group === undefined || this.#groups.length === 1) return;
     this.#chosen.add(message.position);
     this.#progress = this.#dueAtOf(group);

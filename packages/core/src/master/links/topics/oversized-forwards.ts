@@ -14,10 +14,12 @@ interface Group {
   readonly queue: string;
   readonly destination: string;
   readonly broker: string;
-  /** In the order of their next attempts. */
+  /** The log positions of the messages, in the order of their next attempts. */
   readonly positions: Set<number>;
+  /** The size of the largest message that the group has had. */
   bytesMax: number;
   pauseMs: number;
+  /** When `takeDue` next releases messages of the group, or forgets the group if it has none. */
   dueMs: number;
   /** The number of messages in the last attempt; 0: one of them has come back since, or there was no attempt yet. */
   tried: number;
@@ -36,6 +38,7 @@ interface Group {
  */
 export class OversizedForwards {
   readonly #forwards: MasterForwards;
+  /** By queue and topic. */
   readonly #groups = new Map<string, Group>();
   /** When `takeDue` has work; Infinity: never. */
   dueMs: number = Infinity;
@@ -48,6 +51,10 @@ export class OversizedForwards {
     return this.#groups.size > 0 && this.#groups.get(`${queue} ${destination}`)?.positions.has(position) === true;
   }
 
+  /**
+   * Notes a message that is too large. While the group has `tried` messages, any such message counts as a failed
+   * attempt.
+   */
   add({ name: queue, broker }: ForwardQueue, { destination, position, bytes }: WaitingForward, nowMs: number): void {
     const key = `${queue} ${destination}`;
     let group = this.#groups.get(key);
@@ -103,7 +110,8 @@ export class OversizedForwards {
   }
 
   /**
-   * Deletes the broker's messages, and returns their number. Null: some are on their way, or the log accepts nothing.
+   * Deletes the broker's oversized messages, and returns their number. Null: an attempt is still open (`tried`), or the
+   * log accepts nothing. In the second case, some messages may be deleted already.
    */
   discard(broker: string): number | null {
     const groups = [...this.#groups].filter(([, group]) => group.broker === broker);

@@ -7,6 +7,7 @@ const marginShare = 1 / 4;
 /** The clock of the other broker may be behind by this much. */
 const clockMarginMs = 1000;
 
+/** A time in which a source cannot be reached in the virtual host `host`. It began at `sinceMs`. */
 interface Outage {
   readonly host: string;
   readonly sinceMs: number;
@@ -26,10 +27,10 @@ interface Outage {
 export class SourceOutages {
   readonly #context: LinkContext;
   readonly #startedMs: number;
-  /** The sources that are reached, and those that are away, by `keyInHost`. */
+  /** The sources that are reached, and those that are away, by broker and virtual host. No source is in both. */
   readonly #reached = new Set<string>();
   readonly #outages = new Map<string, Outage>();
-  /** The brokers that have sent messages before this mastership. */
+  /** The brokers that have sent messages before this node became the master, which was at about `#startedMs`. */
   readonly #earlierSenders: ReadonlySet<string>;
   /** When `reportDue` has work. */
   nextMs: number = Infinity;
@@ -55,6 +56,8 @@ export class SourceOutages {
     this.#reached.add(key);
     const gapFromMs = this.#findGapStart(broker, this.#outages.get(key));
     this.#outages.delete(key);
+    // The source may have noticed the outage earlier than this broker, so a return within the margin counts as a gap
+    // too.
     if (nowMs >= gapFromMs - marginShare * options.holdMs)
       this.#report(host, Math.min((gapFromMs + nowMs) / 2, nowMs - clockMarginMs));
   }
@@ -78,11 +81,15 @@ export class SourceOutages {
     const { holdMs } = this.#context.options;
     if (outage !== undefined) return outage.sinceMs + holdMs;
     // A new master does not know for how long a source has been away. It assumes a gap unless the source returns as
-    // promptly as links do after a fail-over.
+    // promptly as links do after a fail-over. The source gets one margin for that, 15 s if `holdMs` is a minute. The
+    // factor is 2 because `update` subtracts one margin again.
     return this.#earlierSenders.has(broker) ? this.#startedMs + 2 * marginShare * holdMs : Infinity;
   }
 
-  /** A broker behind a neighbour is known only by its general route, which it announces over duplex links. */
+  /**
+   * Whether an open link that `takes` messages leads to the broker. A broker behind a neighbour is known only by its
+   * *general route* (`presenceIn`), which says that it can be reached. It announces that route over duplex links.
+   */
   #isReached(broker: string, host: string): boolean {
     const { links, linkOptions, demand } = this.#context;
     const routedOver = demand.findRoute(presenceIn(host), broker)?.link;
@@ -93,6 +100,9 @@ export class SourceOutages {
     return false;
   }
 
+  /**
+   * Logs the gap. Each topic subscriber in the host gets `gap:true` with its first message sent at `fromMs` or later.
+   */
   #report(host: string, fromMs: number): void {
     const { local, proposals } = this.#context;
     proposals.add(() => local.writer.reportGap(host, fromMs));

@@ -3,9 +3,12 @@ import { homeBrokerOf, prefixOf } from '@lockstep/kernel';
 import type { MasterPorts } from '../../master-ports.ts';
 
 /**
- * Call it for a message that is dropped because its temporary destination is unknown. If that destination belongs to
- * another broker, whose name it contains, that broker has been unreachable for too long, and the drop is counted for
- * operators.
+ * Counts a reply for operators if it is dropped because its broker cannot be reached. It ignores all other messages.
+ *
+ * A temporary destination's name contains its `home`: the broker at which its owner is connected. `home` is empty for
+ * other destinations. Each broker announces demand for its own temporary destinations, and this broker keeps that
+ * demand for a while after the last route has gone. So `hasRemoteDemand` is false if the home is unknown or has been
+ * away for too long, or if the links' filters stop the message.
  *
  * The destinations of one kind at that broker share one count. Clients can send to any number of such names, so a count
  * for each name would have no bound.

@@ -12,13 +12,22 @@ export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
 }
 
 /**
- * The topic messages of a link that are not stored, in order. A message waits here while it is `pending`
- * (`UnstoredMessage.state`), and until earlier stored messages and announcements are sent. No window limits these
- * messages, so the buffer drops and counts those for which it has no room.
+ * The topic messages that a link has yet to send and that are not stored in the log, in order. A message waits here
+ * until its `state` is decided, and until the link has sent the earlier stored messages and announcements of demand.
+ * The link's limit on unconfirmed messages does not apply, so the buffer drops and counts those for which it has no
+ * room.
  *
- * For example, the log has the stored messages S1 at position 40 and S2 at 41, and N was published between them, so its
- * `after` is 40. Once S1 is in the link's outbox, `release(41)` makes N due, and the outbox sends it with `take`. The
- * outbox also calls `take` before it sends S2. Invariant: the link carries S1, N and S2 in this order, or drops N.
+ * A message has one of three states. It can only change from `pending` to one of the others, and never back.
+ *
+ * - `pending`: this broker is still giving the message to its own nodes, or applying the stored messages before it.
+ * - `ready`: the message may leave.
+ * - `void`: the message never leaves. Its producer's node has lost its lease, and publishes it again if it returns. So
+ *   `take` removes it without counting a drop.
+ *
+ * A message's `after` is its place in the order: it follows the stored messages up to that log position. For example,
+ * the log has the stored messages S1 at position 40 and S2 at 41, and N was published between them, so its `after` is
+ * 40. Once S1 is in the link's outbox, `release(41)` makes N due, and the outbox sends it with `take`. The outbox also
+ * calls `take` before it sends S2. Invariant: the link carries S1, N and S2 in this order, or drops N.
  */
 export class UnstoredBuffer {
   readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
@@ -26,7 +35,9 @@ export class UnstoredBuffer {
   readonly #messages = new Fifo<UnstoredMessage>();
   #bytes = 0;
   /**
-   * The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone.
+   * The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone. A
+   * released message is never `pending`. `take` may also send messages that are not released, so `#taken` can be the
+   * higher number.
    */
   #released = 0;
   #taken = 0;
@@ -41,7 +52,7 @@ export class UnstoredBuffer {
     return this.#messages.size === 0;
   }
 
-  /** False: the message is dropped. `unsentBytes`: see `ConnectionPort.countUnsentBytes`. */
+  /** False: the message is dropped. `unsentBytes`: the bytes that wait in the link's connection. */
   add(unstored: UnstoredMessage, unsentBytes: number): boolean {
     const memoryBytes = this.#bytes + this.#messages.size * overheadBytes + unsentBytes;
     if (this.#bytes >= this.#bytesMax || memoryBytes > memoryBytesMax) {

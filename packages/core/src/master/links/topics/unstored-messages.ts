@@ -32,6 +32,9 @@ export interface UnstoredMessage {
  *   (`#lastStoredPosition`) as the entry that must come before it.
  * - S2 could overtake N at a node that has not confirmed N (`#lastUnstoredNumber`). So the master first writes the
  *   unconfirmed messages to the log, and proposes S2 after them.
+ *
+ * The `TopicDistribution` brings topic messages to all nodes of this broker in one order, and numbers them up to
+ * `last`. Those up to `completed` are confirmed by every node, or committed in the log.
  */
 export class UnstoredMessages {
   /**
@@ -44,7 +47,7 @@ export class UnstoredMessages {
   #lastStoredPosition = 0;
   /** The number in the `TopicDistribution` of the last received topic message that is not stored. */
   #lastUnstoredNumber = 0;
-  /** The log position of the last new interest. */
+  /** The log position of the last new *interest*: an entry which says that another broker wants a topic. */
   #lastInterestPosition = 0;
 
   constructor(context: MasterContext) {
@@ -77,8 +80,9 @@ export class UnstoredMessages {
     const publication = { type: 'publish', ...received } as const;
     const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
     if (options.isWitnessFull()) {
-      // The log must not grow, and this message cannot be refused. So only the attached nodes get it, unless it would
-      // overtake an earlier one.
+      // A witness, a node that only stores the log, is running out of space. The distribution might write the message
+      // to the log, and the message cannot be refused. So only the attached nodes get it, unless it would overtake an
+      // earlier one.
       const isInOrder = distribution.completed === distribution.last && after <= state.applied;
       if (isInOrder) topicDispatcher.publish(publication);
       else options.onTopicDrop(destination, 'link-full', state.links.self.broker);
@@ -90,7 +94,10 @@ export class UnstoredMessages {
     streams.noteMissed(destination, isRetained);
   }
 
-  /** Passes a topic message that is not stored on to the further brokers that it names. */
+  /**
+   * Passes a topic message that is not stored on to the further brokers that it names. It leaves out a broker if the
+   * links' filters stop the message on every way there.
+   */
   relay(message: ForwardedMessage): void {
     const { state } = this.#context;
     const { destination, path } = message;

@@ -22,7 +22,11 @@ export class UnstoredRouter {
     this.#context = context;
   }
 
-  /** Takes a message from a link. False: the log accepts nothing now, and nothing has happened. */
+  /**
+   * Takes a message from a link. A topic's message or a reply names its brokers in `to` (`isAddressed`). A message of
+   * an ordinary queue names none, and is for this broker. A queue here stores its message although the sender has kept
+   * no copy. False: the log accepts nothing now, and nothing has happened.
+   */
   receive(message: ForwardedMessage): boolean {
     const { unstored, writer } = this.#context.local;
     const { broker: self } = this.#context.self;
@@ -41,7 +45,11 @@ export class UnstoredRouter {
     return true;
   }
 
-  /** Sends one copy over each link that leads to an addressed broker. */
+  /**
+   * Sends one copy over each link that leads to an addressed broker. A broker misses the message if its link is down or
+   * at its rate limit, or if the message's *lane* is paused: after a refusal, the link sends nothing of that
+   * destination for that broker for a while.
+   */
   send({ message, after, state }: UnstoredMessage): void {
     const { local, router, links, outboxes } = this.#context;
     const { destination, path } = message;

@@ -5,6 +5,10 @@ import type { SeriesId } from '../../../links/series-id.ts';
 import { splitComposite } from '../../../model/destinations/composite.ts';
 import { DestinationIndex } from '../../../model/destinations/destination-index.ts';
 
+/**
+ * The closed lanes of one *series*: the consecutive numbers of one sender on one link. A new series replaces the old
+ * one.
+ */
 interface SeriesLanes {
   readonly id: SeriesId;
   /** The number of each closed lane's last refused transfer, the lowest first. */
@@ -13,7 +17,7 @@ interface SeriesLanes {
   readonly shared: Map<string, number>;
   /** The keys of `shared`, by their topics and patterns. */
   readonly sharedByTopic: DestinationIndex<string>;
-  /** The shared lanes that each refused transfer has closed. */
+  /** The shared lanes that each refused transfer has closed, by its number, the lowest first. */
   readonly sharedByNumber: Map<number, readonly string[]>;
 }
 
@@ -71,7 +75,7 @@ export class ClosedLanes {
 
   /**
    * Call it when the log has accepted the entry that stores or refuses the transfer. `shared`: the shared lanes that
-   * its refusal closes.
+   * its refusal closes. Only the refusal `destination`, which means a lack of room, closes lanes.
    */
   note(transfer: ReceivedTransfer, shared: readonly string[]): void {
     const { series, number, settled, refusal } = transfer;
@@ -80,6 +84,7 @@ export class ClosedLanes {
     const lanes = known ?? this.#add(series);
     const { refused } = lanes;
     for (const lane of lanesOf(transfer)) {
+      // A repeated transfer from before the lane's last refusal changes nothing.
       if (number <= (refused.get(lane) ?? 0)) continue;
       // A lane that is refused again moves to the end of the map, whose order `forgetSettled` relies on.
       if (refusal === 'destination' || transfer.isRetry === true) refused.delete(lane);

@@ -30,6 +30,10 @@ const recordsPerReadMax = 64;
  *
  * For example, a client subscribes to /topic/answers, and then sends a request. The subscription will be in batch 4, so
  * the request is held until then. Otherwise the reply could find no subscriber at the other broker, and be lost.
+ *
+ * A *series* is the consecutive numbers of the link's stored messages, and a message is *bound* from its numbering
+ * until the receiver's answer is logged. On the connection, a stored message is a `handOver`, and a non-stored one a
+ * `pass`.
  */
 export class LinkOutbox {
   readonly #link: string;
@@ -39,7 +43,7 @@ export class LinkOutbox {
   /** The actions from the index `#head` on are still to be sent. */
   #waiting: SendAction[] = [];
   #head = 0;
-  /** Messages that wait for a batch of announcements. */
+  /** Messages that wait for a batch of announcements, in order. They move to `#waiting` when that `batch` is sent. */
   #held: { readonly action: SendAction; readonly batch: number }[] = [];
   readonly #unstored: UnstoredBuffer;
   readonly #pass = (message: ForwardedMessage): void =>
@@ -84,6 +88,11 @@ export class LinkOutbox {
     if (through !== null) this.push({ type: 'sendUnstored', through });
   }
 
+  /**
+   * Adds an action. A client's message is held while `awaitedBatch`, which has all subscriptions to topics that this
+   * broker knows now, is beyond `sentBatch`. Most messages of the protocol are never held, so the announcement itself
+   * can pass.
+   */
   push(action: SendAction): void {
     const progress = this.#demand.progressOf(this.#link);
     const message = action.type === 'send' ? action.message : null;
@@ -97,7 +106,7 @@ export class LinkOutbox {
 
   /**
    * Sends all messages that are ready. Returns the number of a message that this master can't read from the log, or
-   * null.
+   * null. It stops at a message that has to wait or is unreadable, and the next call begins with that one.
    */
   pump(): number | null {
     if (this.#held.length > 0) this.#release(this.#demand.progressOf(this.#link)?.sentBatch ?? 0);

@@ -22,7 +22,9 @@ export function findSharedLanes(
 ): readonly string[] {
   if (!options.hasQueueLimits()) return [];
   const topic = readRouteTopic(route);
-  // `route` lists the queues that get the message. Only these of them can refuse it; the others miss it when full.
+  // `route` is the topic as the log entry encodes it, with the queues that get the message. A full queue refuses it
+  // only if its policy keeps new messages out and has `rejectsTopics` (`reject-publish`). The other queues miss it, or
+  // drop older messages.
   const limited = selectRoutedQueues(route, declarations.queuesOf(topic)).filter((queue) => {
     const policy = options.policyOf(queue);
     return keepsNewMessagesOut(policy) && policy.rejectsTopics;
@@ -34,5 +36,6 @@ export function findSharedLanes(
   const includesWaiting = true;
   const full = limited.filter((queue) => limits.queues.refusalOf(new Map([[queue, added]]), includesWaiting) !== null);
   const queues = full.length > 0 ? full : limited;
+  // `topicOf` returns the list of the topics and patterns that a queue collects.
   return [...new Set(queues.map((queue) => declarations.topicOf(queue) ?? topic))];
 }

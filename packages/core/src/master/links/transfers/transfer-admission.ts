@@ -12,7 +12,10 @@ import { findSharedLanes } from './shared-lanes.ts';
 
 const onlyHere = { includesThisBroker: true, others: [] };
 
-/** False for the bridge to another product, whose refusals close no lanes. */
+/**
+ * Whether the sender marks a *retry*: the oldest refused message of a lane, which opens the lane again. False for the
+ * bridge to another product, whose refusals close no lanes.
+ */
 function marksRetries({ isRetry }: ReceivedTransfer): boolean {
   return isRetry !== undefined;
 }
@@ -71,7 +74,9 @@ export class TransferAdmission {
    * Describes the message for the limits. It needs room only for the brokers to which it is addressed, even if further
    * brokers want its topic.
    *
-   * `route`: the destination as the log entry encodes it, which for a topic lists the queues that get the message.
+   * `route`: the destination as the log entry encodes it, which for a topic lists the queues that get the message. The
+   * result always has `addressees`, and the methods that take `priced` rely on that. `isExcluded` leaves out a broker
+   * if the links' filters stop the message on every way there.
    */
   toPriced({ destination, headerBlock, body, to, path }: ForwardedMessage, route: string): PricedMessage {
     const { links } = this.#context.state;
@@ -104,6 +109,11 @@ export class TransferAdmission {
     return closed.length > 0 ? closed : findSharedLanes(this.#context, priced);
   }
 
+  /**
+   * `refusalOfReceived` checks the limits that keep new messages out. `refusesQueued` and `refusesTransit` concern a
+   * queue that would lose a message instead: an ordinary queue, or the *forward queue* in which messages wait for a
+   * further broker. For a queue's message, `refusalOf` has made the first check already.
+   */
   #lacksRoom({ message: { destination, to } }: ReceivedTransfer, priced: PricedMessage): boolean {
     const { limits, options } = this.#context;
     const { forwards } = limits;
@@ -114,7 +124,7 @@ export class TransferAdmission {
     );
   }
 
-  /** The queue is a temporary one of this broker, and its owner is gone. */
+  /** The queue is a temporary one, and its owner is neither here nor at a broker that is known to want it. */
   #isAbandoned(queue: string): boolean {
     const { links, temporaryQueues } = this.#context.state;
     return isTemporaryQueue(queue) && !links.hasRemoteDemand(queue) && !temporaryQueues.accepts(queue);

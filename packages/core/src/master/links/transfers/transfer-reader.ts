@@ -40,7 +40,9 @@ export class TransferReader {
    * later turn. `recordUnreadable` (undefined): the log cannot supply the message.
    *
    * The record has the message as it arrived at this broker. `copy` adds what has happened since: in `place` for a
-   * message from an ordinary queue, or in `forward` for a message from forward queues. Exactly one of the two is set.
+   * message from an ordinary queue, or in `forward` for a message from forward queues. Exactly one of the two is set. A
+   * *forward queue* has the topic messages and replies that wait for one other broker. `place.counts` packs the number
+   * of deliveries and some flags.
    */
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {
     const { state } = this.#context;
@@ -54,7 +56,8 @@ export class TransferReader {
     const path = [...arrival.path, state.links.self.broker].slice(-pathBrokersMax);
     const to = forward?.to ?? [];
 
-    // The record of a present or former dead letter has an expiry time that does not apply any more.
+    // The record of a present or former dead letter has an expiry time that does not apply any more. `place.traits` has
+    // the valid one; 0: none.
     const attributes =
       place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
 

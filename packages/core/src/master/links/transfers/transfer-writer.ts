@@ -36,6 +36,8 @@ const noQueues: readonly string[] = [];
  * sender keeps that message. The entry of 8 stores its message.
  *
  * If a method returns false, nothing has happened, and the link must offer the same message again later.
+ *
+ * A refusal is `destination` (no room), `message` (too large) or `gone` (the temporary queue has no owner).
  */
 export class TransferWriter {
   readonly #context: MasterContext;
@@ -73,6 +75,7 @@ export class TransferWriter {
    */
   reportGap(host: string, fromMs: number): boolean {
     const { options, proposer } = this.#context;
+    // Some member of this broker is too old for the entry, so the gap is not reported.
     if (!hasFeature(options, 'linkGaps')) return true;
     // The time of the links ignores `lockstep clocks set`, and that of the messages does not.
     const sentFromMs = fromMs + this.#context.now() - this.#now();
@@ -82,6 +85,7 @@ export class TransferWriter {
       out.text(host);
       out.number(Math.max(0, Math.floor(sentFromMs)));
     });
+    // Later non-stored messages must not overtake the entry, or they would lack the mark.
     if (position !== null) this.#unstored.noteStored(position);
     return position !== null;
   }
@@ -135,7 +139,8 @@ export class TransferWriter {
   #routeTopic(message: ForwardedMessage): string | null {
     const { router } = this.#context;
     const { destination, timestampMs } = message;
-    // Earlier topic messages that needed no entry must enter the log first, or this stored one could overtake them.
+    // The message waits while the topic's queues are about to change. Also, earlier topic messages that needed no entry
+    // must enter the log first, or this stored one could overtake them.
     if (router.isRouteUncertain(destination) || !this.#unstored.logUnconfirmed()) return null;
     // The selectors need a message in the form of a delivery. It has no id yet, so its numbers are 0.
     const delivery = toTopicDelivery(0, 0, { stored: 0, destination, timestampMs, message });
@@ -188,8 +193,9 @@ export class TransferWriter {
     const { destination, timestampMs, headerBlock, body } = message;
     const received = { destination, size: headerBlock.length + body.length };
     const limit = limits.refusalOfReceived(received);
-    // The sender has kept no copy, so a refusal would lose the message. A full queue or host therefore takes the
-    // message all the same, and the link's credit bounds the excess.
+    // The sender has kept no copy, so a refusal would lose the message. A full queue or virtual host therefore takes
+    // the message all the same. The link's *credit*, the number of messages that the sender may transfer, bounds the
+    // excess.
     const isDropped = limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full';
     if (isDropped) return true;
     limits.reserve(received);
