@@ -110,6 +110,9 @@ importers:
 
   packages/admin:
     dependencies:
+      '@lockstep/api':
+        specifier: workspace:*
+        version: link:../api
       '@lockstep/config':
         specifier: workspace:*
         version: link:../config
@@ -157,6 +160,22 @@ importers:
         specifier: ^2.9.1
         version: 2.9.1
 
+  packages/api:
+    dependencies:
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+    devDependencies:
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
   packages/broker:
     devDependencies:
       tap:
@@ -168,6 +187,9 @@ importers:
       '@lockstep/admin':
         specifier: workspace:*
         version: link:../admin
+      '@lockstep/api':
+        specifier: workspace:*
+        version: link:../api
       '@lockstep/client':
         specifier: workspace:*
         version: link:../client
@@ -248,6 +270,9 @@ importers:
 
   packages/config:
     dependencies:
+      '@lockstep/api':
+        specifier: workspace:*
+        version: link:../api
       '@lockstep/client':
         specifier: workspace:*
         version: link:../client
@@ -396,6 +421,9 @@ importers:
 
   packages/node:
     dependencies:
+      '@lockstep/api':
+        specifier: workspace:*
+        version: link:../api
       '@lockstep/client':
         specifier: workspace:*
         version: link:../client
@@ -505,6 +533,9 @@ importers:
 
   packages/security:
     dependencies:
+      '@lockstep/api':
+        specifier: workspace:*
+        version: link:../api
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
@@ -683,6 +714,9 @@ importers:
       '@lockstep/admin':
         specifier: workspace:*
         version: link:../packages/admin
+      '@lockstep/api':
+        specifier: workspace:*
+        version: link:../packages/api
       '@lockstep/cli':
         specifier: workspace:*
         version: link:../packages/cli

@@ -166,6 +166,7 @@ function forbidImports(isForbidden, message) {
 const shippedEntries = [
   'admin/server',
   'admin/types',
+  'api/schemas',
   'client/connection',
   'client/sockets',
   'config/yaml',
@@ -197,7 +198,7 @@ const testEntries = [
 const testPackages = ['@lockstep/test', '@lockstep/testkit', 'tap'];
 
 const packages =
-  'kernel|testkit|core|client|stomp-server|openwire-server|raft-log|federation|node|platform|security|config|admin|server|convert|cli|broker|console';
+  'kernel|testkit|core|client|stomp-server|openwire-server|raft-log|federation|api|node|platform|security|config|admin|server|convert|cli|broker|console';
 const pathIntoPackage = new RegExp(String.raw`^(\.\./)+([a-z-]+/)*(${packages})/(src|test|build)/`);
 
 const rules = {

@@ -5,8 +5,8 @@ import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'n
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import type { ChangeResult, SettingsView } from '@lockstep/api';
 
-import type { ChangeResult, SettingsView } from '@lockstep/config';
 import t from 'tap';
 
 import { lockstep } from '../harness/commands.ts';

@@ -2,7 +2,7 @@
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import type { SettingsView } from '@lockstep/config';
+import type { SettingsView } from '@lockstep/api';
 import { connect } from '@lockstep/client';
 import t from 'tap';
 

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
+import type { SettingsView } from '@lockstep/api';
 
-import type { SettingsView } from '@lockstep/config';
 import t from 'tap';
 
 import type { FaultScript } from '../chaos/scenarios/fail-over.ts';

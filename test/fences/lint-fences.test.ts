@@ -73,6 +73,7 @@ const shippedFolders = [
   'packages/raft-log/src/node',
   'packages/raft-log/src/driver',
   'packages/federation/src',
+  'packages/api/src',
   'packages/security/src',
   'packages/config/src',
   'packages/admin/src',

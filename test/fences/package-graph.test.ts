@@ -6,7 +6,7 @@ import t from 'tap';
 const root = join(import.meta.dirname, '../../..');
 
 /** `node`, and the packages that it is assembled from. */
-const ofNode = ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation', 'node'];
+const ofNode = ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation', 'api', 'node'];
 
 /** The internal packages that each package may import. */
 const graph: Readonly<Record<string, readonly string[]>> = {
@@ -19,10 +19,11 @@ const graph: Readonly<Record<string, readonly string[]>> = {
   client: ['stomp-server'],
   'raft-log': ['kernel'],
   federation: ['kernel', 'core', 'stomp-server'],
-  node: ['kernel', 'core', 'client', 'stomp-server', 'openwire-server', 'raft-log', 'federation'],
+  api: ['kernel', 'core'],
+  node: ['kernel', 'core', 'client', 'stomp-server', 'openwire-server', 'raft-log', 'federation', 'api'],
   platform: ofNode,
   // Users and permissions know no wire protocol.
-  security: ['kernel', 'core', 'node'],
+  security: ['kernel', 'core', 'api', 'node'],
   config: [...ofNode, 'platform', 'security'],
   admin: [...ofNode, 'platform', 'security', 'config'],
   server: [...ofNode, 'platform', 'security', 'config', 'admin'],
@@ -40,6 +41,7 @@ const subpaths: Readonly<Record<string, readonly string[]>> = {
   'stomp-server': ['./codec'],
   core: ['./trials'],
   'raft-log': ['./offline', './trials'],
+  api: ['./schemas'],
   platform: ['./program', './testing'],
   config: ['./yaml'],
   admin: ['./server', './types', './testing'],

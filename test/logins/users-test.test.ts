@@ -1,9 +1,8 @@
 /** `lockstep users test` at a node with configured users, Debian's slapd and a real issuer. */
 import { join } from 'node:path';
+import type { LoginTest } from '@lockstep/api';
 
 import t from 'tap';
-
-import type { LoginTest } from '@lockstep/security';
 
 import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';

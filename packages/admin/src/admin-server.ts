@@ -1,5 +1,6 @@
 import { fastify } from 'fastify';
 import type { FastifyServerOptions } from 'fastify';
+import { nodeStatusSchema, readinessSchema } from '@lockstep/api/schemas';
 import type { SettingsPorts } from '@lockstep/config';
 import { ExchangeNames } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
@@ -28,7 +29,7 @@ import { addExchangeRoute } from './routes/exchanges.ts';
 import { addHistoryRoutes } from './routes/history.ts';
 import { addLinkRoutes } from './routes/links.ts';
 import { addLoginTestRoute } from './routes/login-test.ts';
-import { nodeStatusSchema, readinessSchema, addMemberRoutes } from './routes/members.ts';
+import { addMemberRoutes } from './routes/members.ts';
 import { addDiagnosisRoutes, addUserRoute, addReloadRoute } from './routes/process.ts';
 import type { ProgramDetails, ReloadOutcome } from './routes/process.ts';
 import { addQueueAdminRoutes, addPublishRoutes } from './routes/queue-operations.ts';

@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 
+import type { ChangeResult } from '@lockstep/api';
 import { formatDifference } from '@lockstep/config';
-import type { ChangeResult } from '@lockstep/config';
 import { formatAddress } from '@lockstep/kernel';
 import { withoutToken } from '@lockstep/security';
 import type { AuditEvent } from '@lockstep/security';

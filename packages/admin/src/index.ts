@@ -8,4 +8,3 @@ export { parseQueueName, parseTargetQueue } from './queue-names.ts';
 export type { ProcessLimits } from './rabbitmq/requests.ts';
 export type { ProgramDetails, ReloadOutcome } from './routes/process.ts';
 export { stillStarting } from './typed-server.ts';
-export type { ListedHost } from './answer-types.ts';

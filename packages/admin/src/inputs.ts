@@ -1,5 +1,7 @@
 import type { FastifySchemaCompiler } from 'fastify';
 import { z } from 'zod';
+import type { SettingsLoss } from '@lockstep/api';
+import { lossSchema } from '@lockstep/api/schemas';
 import { matchingKey, textKey, valueKey } from '@lockstep/config';
 import { readCursor } from '@lockstep/node';
 import type { ListQuery } from '@lockstep/node';
@@ -169,3 +171,13 @@ export const queueListQuery: z.ZodType<{ readonly page: ListQuery; readonly hasP
         hasPolicies: values.with === 'policy',
       },
 );
+
+const loss = lossSchema.shape;
+
+export const acceptedLossInput: z.ZodOptional<z.ZodType<SettingsLoss>> = inputOf({
+  destroyed: countInput.describe(loss.destroyed.description!),
+  deadLettered: countInput.describe(loss.deadLettered.description!),
+  queues: z.array(textInput, { error: 'must be a list' }).optional().describe(loss.queues.description!),
+})
+  .optional()
+  .describe('`loss` of a dry run: refuse the change (409, with `loss`) if it removes more messages');

@@ -1,3 +1,4 @@
+import type { ConnectionView, NodeStatus, Page, TopicView } from '@lockstep/api';
 import {
   appliesToHost,
   hasHostMark,
@@ -15,14 +16,10 @@ import type { Access, QueueAccount, QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
 import type {
   Alarm,
-  ConnectionView,
   DurationCounts,
   HostView,
   LocalListQuery,
-  NodeStatus,
-  Page,
   RunningNode,
-  TopicView,
   TrafficCounts,
   TrafficTimes,
 } from '@lockstep/node';

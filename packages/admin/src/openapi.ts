@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { problem } from '@lockstep/api/schemas';
 
-import { problem } from './answers.ts';
 import { isJolokiaRoute, isRabbitMqRoute, rightFor } from './login/rights.ts';
 import type { Right } from './login/rights.ts';
 import { problemTitles } from './problems.ts';

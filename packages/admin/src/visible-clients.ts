@@ -1,8 +1,9 @@
 // The names and addresses of other users' clients are only for those who watch or administer what these clients use.
+import type { ConnectionView, SubscriptionView } from '@lockstep/api';
 import type { Access } from '@lockstep/core';
 import { defaultHost, destinationName, inHost } from '@lockstep/kernel';
 import { withoutClientDetails } from '@lockstep/node';
-import type { ConnectionView, Reason, SubscriptionView } from '@lockstep/node';
+import type { Reason } from '@lockstep/node';
 
 import type { AdminNode } from './typed-server.ts';
 

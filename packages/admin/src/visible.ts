@@ -1,8 +1,9 @@
+import type { LinkView, Page } from '@lockstep/api';
 import { queuePages } from '@lockstep/node';
 import type { Access, QueueStatus } from '@lockstep/core';
 import { destinationName, hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy, withoutClientDetails, withoutLargestQueues } from '@lockstep/node';
-import type { Alarm, Explanation, LinkView, ListQuery, Page, Reason, RowDescription } from '@lockstep/node';
+import type { Alarm, Explanation, ListQuery, Reason, RowDescription } from '@lockstep/node';
 
 import type { AdminNode, TypedServer } from './typed-server.ts';
 import { watches, withoutClients } from './visible-clients.ts';

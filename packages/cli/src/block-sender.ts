@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
-
-import type { ChangeResult } from '@lockstep/config';
+import type { BlockAnswer } from '@lockstep/api';
 
 import type { CommandPorts } from './offline/command-ports.ts';
 
@@ -13,11 +12,6 @@ const answerMs = 120_000;
  * large message.
  */
 const slowLineCharactersPerMs = 10;
-
-export interface BlockAnswer {
-  readonly messages: number;
-  readonly settings?: ChangeResult;
-}
 
 /** Sends the lines of an export to a broker, as one import. All methods throw CommandError. */
 export class BlockSender {

@@ -1,7 +1,7 @@
-import type { ListedHost } from '@lockstep/admin';
+import type { BlockAnswer, ChangeResult, ListedHost } from '@lockstep/api';
 import { defaultHost, isText, plainName } from '@lockstep/kernel';
 
-import type { ChangeResult, SettingsDocument } from '@lockstep/config';
+import type { SettingsDocument } from '@lockstep/config';
 import { ExportRewriter, readLines } from '@lockstep/node';
 import { jsonText, printError } from '@lockstep/platform/program';
 
@@ -9,7 +9,6 @@ import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { confirmPlan, mayAsk, needsConfirmation, printChange, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
-import type { BlockAnswer } from './block-sender.ts';
 import { checkExport, isDamagedExport, refuseHostRemoval } from './offline/check-export.ts';
 import type { CheckedExport, CheckExportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
@@ -58,7 +57,7 @@ export async function importIntoRunning(
   };
   const blocks = new BlockSender(ports);
   const closingLine = await sendExport(checked, flags, blocks, ports);
-  const answer: BlockAnswer =
+  const answer: Omit<BlockAnswer, 'done'> =
     change === null ? { messages: await blocks.end(closingLine) } : await blocks.endWithSettings(closingLine, change);
   const { messages, settings: changed } = answer;
   if (!quiet)

@@ -36,13 +36,6 @@ export {
 } from './read-config.ts';
 export { documentKeys, nameSecrets, pickDocument, secretVariable } from './settings-document.ts';
 export type { SettingsDocument } from './settings-document.ts';
-export type {
-  AdoptionResult,
-  ChangeResult,
-  SettingsEffect,
-  SettingsHistoryItem,
-  SettingsView,
-} from './settings/answers.ts';
 export { changeSettings, documentCharactersMax, documentOf } from './settings/change-settings.ts';
 export type { ChangeRequest, SettingsPorts } from './settings/change-settings.ts';
 export {
@@ -67,8 +60,7 @@ export { effectLines } from './settings/effect-text.ts';
 export { FileOverrides, findPrevailing } from './settings/file-overrides.ts';
 export { explainOpenings, findOpenings } from './settings/find-openings.ts';
 export { findValuesAboveLevel } from './settings/needed-level.ts';
-export { adviseAlarmAfter, describePolicy, policySchema } from './settings/policy-in-force.ts';
-export type { PolicyInForce } from './settings/policy-in-force.ts';
+export { adviseAlarmAfter, describePolicy } from './settings/policy-in-force.ts';
 export { environmentName, getIn, settings } from './sources.ts';
 export type { Texts } from './sources.ts';
 export { missingSecret, withoutSecrets } from './without-secrets.ts';

@@ -1,4 +1,4 @@
-import type { ListedHost } from '@lockstep/admin/types';
+import type { AdminSession, DestinationAction, ListedHost } from '@lockstep/admin/types';
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
@@ -6,32 +6,16 @@ import { ask, whenForbidden, whenLoggedOut } from './api/ask.ts';
 import { useResource } from './api/polled-resource.ts';
 import { currentHost, hostHref, knownHosts } from './virtual-host.ts';
 
-/** The response to `GET /api/v1/session`. */
-export interface ConsoleSession {
-  /** Whether a login is required. */
-  readonly needed: boolean;
-  /** Whether the passcode can be a token, which needs no name. */
-  readonly tokens: boolean;
-  /** Null: no user has logged in. */
-  readonly user: string | null;
-  /** Whether the user may change members, links and connections. */
-  readonly administers: boolean;
-  /** Whether the user may see the whole broker. */
-  readonly watches: boolean;
-  /** Present if the broker has virtual hosts, even if the user may use none of them. */
-  readonly hasHosts?: true;
-}
-
 const hostsPath = 'api/v1/hosts';
 /** The key in the tab's storage that tells the login page why it appears. */
 const endedKey = 'lockstep-session-ended';
 
-const known = signal<ConsoleSession | null>(null);
+const known = signal<AdminSession | null>(null);
 /** Null: the node has not answered yet. */
-export const session: ReadonlySignal<ConsoleSession | null> = known;
+export const session: ReadonlySignal<AdminSession | null> = known;
 
 /** Requests the session until the node answers. */
-export async function openSession(): Promise<ConsoleSession> {
+export async function openSession(): Promise<AdminSession> {
   // The node ends a session when it expires, the process ends or the passcode changes. Then the page reloads.
   whenLoggedOut(() => {
     sessionStorage.setItem(endedKey, 'true');
@@ -43,7 +27,7 @@ export async function openSession(): Promise<ConsoleSession> {
   );
   for (;;) {
     try {
-      const { value } = await ask<ConsoleSession>('GET', 'api/v1/session');
+      const { value } = await ask<AdminSession>('GET', 'api/v1/session');
       known.value = value;
       return value;
     } catch {
@@ -54,7 +38,7 @@ export async function openSession(): Promise<ConsoleSession> {
 
 /** Asks again, because the user's permissions may have changed. */
 export async function refreshSession(): Promise<void> {
-  const answer = await ask<ConsoleSession>('GET', 'api/v1/session').catch(() => null);
+  const answer = await ask<AdminSession>('GET', 'api/v1/session').catch(() => null);
   if (answer !== null) known.value = answer.value;
 }
 
@@ -83,8 +67,6 @@ export function administersHost(): boolean {
 export function seesBroker(): boolean {
   return known.value?.watches === true || known.value?.hasHosts !== true;
 }
-
-export type DestinationAction = 'read' | 'write' | 'manage' | 'end';
 
 /** Returns what the user may do with the destination; nothing until the node has answered. */
 export function useActions(destination: string): readonly DestinationAction[] {

@@ -1,27 +1,22 @@
 /** One node of a logical broker, on the kernel's ports: nothing here is specific to Node.js. */
+// The services of a running node return these.
+export type * from '@lockstep/api';
 export type { Backup } from './admin/backup-service.ts';
 export type { AccessEffect, AccessPreview, ProposedSettings } from './admin/effect-types.ts';
 export { explainMissingHost, ImportService } from './admin/import-service.ts';
 export { queuePages } from './admin/queue-pages.ts';
-export type { ScheduleView } from './admin/schedule-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
 export { exceedsLoss, lossOf } from './admin/settings-loss.ts';
 export { sortQueueBy } from './admin/queue-service.ts';
-export type { ListQuery, LocalListQuery, Page, RowDescription } from './admin/paging.ts';
+export type { ListQuery, LocalListQuery, RowDescription } from './admin/paging.ts';
 export type {
   ClockOutcome,
-  ClockView,
-  ConnectionView,
   ImportOutcome,
   ScheduleOutcome,
-  MessageView,
-  MessagesPage,
   QueueAdminRefusal,
   QueueAdminRequest,
   QueueAdminResult,
   QueueAdminView,
-  SubscriptionView,
-  TopicView,
   ConfirmedLoss,
 } from './admin/types.ts';
 export { createRefusalCheck } from './alarms/limit-alarms.ts';
@@ -38,7 +33,7 @@ export { parseDestination, parseSubject, subjectForms } from './explain/subject.
 export { formatAccount, leaveTexts } from './explain/account-reasons.ts';
 export { withoutLinkError } from './explain/link-reasons.ts';
 export { reasonCodes } from './explain/types.ts';
-export type { Explanation, MasterWait, Reason, ReasonCode } from './explain/types.ts';
+export type { Explanation, Reason, ReasonCode } from './explain/types.ts';
 export { formatByteCount, formatDuration, formatList, formatQuantity, formatTimestamp } from './explain/wording.ts';
 export { decodeFile } from './export/decode-file.ts';
 export { exportBlocks, exportMessage } from './export/export-blocks.ts';
@@ -61,7 +56,7 @@ export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } 
 export { readLines } from './export/decode-file.ts';
 export { networkTtlOf } from './links/link-options.ts';
 export { describeReplaced } from './links/link-views.ts';
-export type { DiscardOutcome, HandOverOutcome, LinkOutcome, LinkView, RemoteBacklogView } from './links/link-views.ts';
+export type { DiscardOutcome, HandOverOutcome, LinkOutcome } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';
 export type { LinkedExchange, LinkPeer, LinkSettings } from './links/link-settings.ts';
 export {
@@ -92,27 +87,16 @@ export type {
   OtherMembers,
 } from './assembly/node-options.ts';
 export type { BoundListener, OperatorServices, RunningNode } from './assembly/running-node.ts';
-export type {
-  ClusterMemberStatus,
-  MemberWithRole,
-  MembersAnswer,
-  NodeRole,
-  NodeStatus,
-  ProcessDetails,
-  Readiness,
-} from './status/status-types.ts';
+export type { ProcessDetails, Readiness } from './status/status-types.ts';
 export { DurationCounts } from './watch/duration-counts.ts';
 export type { FeedListener } from './watch/event-feed.ts';
 export type { FiguresEvent } from './watch/events.ts';
-export type { FiguresSample, QueueSample } from './history/broker-history.ts';
 export type { WatchedSend } from './watch/traffic.ts';
 export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
-export type { TopicDropView } from './watch/topic-drops.ts';
 export type { HostView } from './limits/host-limits.ts';
 export { reasonAlarms } from './alarms/reason-alarms.ts';
 export { hostOfAlarm, withoutLargestQueues } from './alarms/alarm-visibility.ts';
 export { faultAlarmMs } from './alarms/alarm-policy.ts';
 export { listenerProtocols } from './assembly/node-options.ts';
 export { withoutClientDetails } from './explain/consumer-text.ts';
-export type { XaBranchView } from './admin/types.ts';

@@ -21,7 +21,7 @@ export { NodeSecurity } from './node-security.ts';
 export type { LogProgress, RefusedLogin } from './node-security.ts';
 export { ARTEMIS_HASH_PREFIX, isArtemisHash, isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
 export { EVERY_GROUP, PermissionRules } from './permission-rules.ts';
-export type { Grantee, PermissionRule, UserView } from './permission-rules.ts';
+export type { Grantee, PermissionRule } from './permission-rules.ts';
 export type { MonitorView } from './recent-access.ts';
 export { findWithOtherRules } from './rule-changes.ts';
 export { isToken, isUnchecked, tryAgainLater, withoutToken } from './refusals.ts';
@@ -36,5 +36,5 @@ export type {
   VirtualHostSettings,
 } from './security-settings.ts';
 export { tryLogin } from './try-login.ts';
-export type { LoginTest, TriedSecurity } from './try-login.ts';
+export type { TriedSecurity } from './try-login.ts';
 export { hasUserWithinLevel, levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';

@@ -1,3 +1,4 @@
+import type { UserView } from '@lockstep/api';
 import type {
   AccessControl,
   Action,
@@ -27,7 +28,7 @@ import type { PasswordHash } from './password-hash.ts';
 import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
 import { allPermissions, PermissionRules } from './permission-rules.ts';
-import type { Grantee, UserView } from './permission-rules.ts';
+import type { Grantee } from './permission-rules.ts';
 import { isToken, missingLogin, refused, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
 import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
 import type { SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';

@@ -1,3 +1,4 @@
+import type { GrantedPermission } from '@lockstep/api';
 import {
   addressOf,
   advisoryTopicName,
@@ -41,26 +42,6 @@ export interface Grantee {
   /** The verified name; null for a client without a login. */
   readonly user: string | null;
   readonly groups: readonly string[];
-}
-
-/** A user with their permissions, for operators. */
-export interface UserView {
-  readonly name: string;
-  /** The level of a destination that `{user}` stands for. */
-  readonly level: string;
-  readonly groups: readonly string[];
-  readonly hasPassword: boolean;
-  readonly hasRabbitMqHash: boolean;
-  readonly link: boolean;
-  readonly permissions: readonly GrantedPermission[];
-}
-
-/** Permissions for matching destinations, unless an earlier entry matches too. */
-export interface GrantedPermission {
-  /** Absent: the default host. */
-  readonly host?: string;
-  readonly match: string;
-  readonly may: readonly Permission[];
 }
 
 /** The permissions of every user if there are no `permissions`. */

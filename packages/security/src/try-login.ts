@@ -1,13 +1,13 @@
+import type { LoginStep, LoginTest } from '@lockstep/api';
 import type { Admission, ConnectionOrigin } from '@lockstep/core';
 import { appliesToHost } from '@lockstep/kernel';
 
 import { findHost } from './connection-access.ts';
 import type { ExternalIdentity } from './external-access.ts';
 import { explainMisspelledGroup, findMisspelledGroups } from './group-spellings.ts';
-import type { LoginStep, LoginTrace } from './login-step.ts';
+import type { LoginTrace } from './login-step.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { allPermissions, PermissionRules } from './permission-rules.ts';
-import type { GrantedPermission } from './permission-rules.ts';
 import { isToken, shorten } from './refusals.ts';
 import { levelOfUser } from './user-level.ts';
 
@@ -23,27 +23,6 @@ export type TriedSecurity = Pick<
   | 'hostsOf'
   | 'restrictionOf'
 >;
-
-/** What a node does with a login. It never contains the passcode. */
-export interface LoginTest {
-  readonly accepted: boolean;
-  /** The cause of a refusal. */
-  readonly reason?: string;
-  readonly steps: readonly LoginStep[];
-  /** The name as the broker knows it; null after a refusal. */
-  readonly user: string | null;
-  /** The level of a destination that `{user}` stands for; null after a refusal. */
-  readonly level: string | null;
-  readonly groups: readonly string[];
-  /** The virtual hosts that the user can enter; absent: the broker has only the default one. */
-  readonly hosts?: readonly string[];
-  /**
-   * The permissions that apply in the hosts that the user can enter. If the login names a host, only those of that
-   * host.
-   */
-  readonly permissions: readonly GrantedPermission[];
-  readonly warnings: readonly string[];
-}
 
 /** An empty `name` is a CONNECT without `login`. */
 export interface TriedLogin {

@@ -1,7 +1,7 @@
 /** A hasty administrator uses the console of a slave while clients go on. No action does more than was confirmed. */
 import t from 'tap';
 
-import type { SettingsView } from '@lockstep/config';
+import type { SettingsView } from '@lockstep/api';
 import type { MembersAnswer, QueueAdminView } from '@lockstep/node';
 
 import { ask, connectToHost, get, startWithHosts } from '../../cluster/virtual-host-support.ts';

@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import type { Page } from 'playwright-core';
 import t from 'tap';
 
+import type { SettingsView } from '@lockstep/api';
 import { connect } from '@lockstep/client';
-import type { SettingsView } from '@lockstep/config';
 
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { until } from '../../harness/until.ts';

@@ -1,8 +1,9 @@
+import type { LinkView, NodeStatus } from '@lockstep/api';
 import { emptyAccount, fullAccess, HostAccess } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
 import { hostOfAlarm, parseSubject, withoutLinkError } from '@lockstep/node';
-import type { Alarm, Explanation, LinkView, NodeStatus, OperatorServices, Reason, RunningNode } from '@lockstep/node';
+import type { Alarm, Explanation, OperatorServices, Reason, RunningNode } from '@lockstep/node';
 import { hostsIn } from './scopes.ts';
 import type { HostScope } from './scopes.ts';
 

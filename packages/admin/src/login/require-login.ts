@@ -1,5 +1,11 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { z } from 'zod';
+import {
+  adminSessionSchema,
+  allowedActionsSchema,
+  destinationActions,
+  done,
+  loggedInSchema,
+} from '@lockstep/api/schemas';
 import { matchingKey } from '@lockstep/config';
 import { fullAccess } from '@lockstep/core';
 import type { Access } from '@lockstep/core';
@@ -8,7 +14,6 @@ import type { EntryPointRefusal, RequestKind } from '@lockstep/security';
 import { remoteOf as socketRemote } from '@lockstep/platform';
 import { isUnchecked } from '@lockstep/security';
 
-import { done } from '../answers.ts';
 import { flagInput, inputOf, textInput } from '../inputs.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
@@ -25,24 +30,9 @@ declare module 'fastify' {
   }
 }
 
-const user = z.string().nullable().describe('Name of the user; null: not logged in, or no login required');
-
 const sessionSchema = {
   summary: 'Current session',
-  answers: {
-    200: z.object({
-      needed: z.boolean().describe('Whether a login is required'),
-      tokens: z.boolean().describe('Whether the passcode can be a token of the issuer in `oidc`'),
-      user,
-      groups: z.array(z.string()).describe('Groups of the user'),
-      administers: z.boolean().describe('Whether the user has all rights'),
-      watches: z.boolean().describe('Whether the user may see the whole broker, with all virtual hosts'),
-      hasHosts: z
-        .literal(true)
-        .exactOptional()
-        .describe('Present if a user is logged in, and the broker has virtual hosts'),
-    }),
-  },
+  answers: { 200: adminSessionSchema },
 };
 
 const logInSchema = {
@@ -53,10 +43,8 @@ const logInSchema = {
     passcode: textInput,
     bearer: flagInput.describe('Return a token for programs instead of setting a cookie'),
   }),
-  answers: { 200: z.object({ user, token: z.string().exactOptional() }) },
+  answers: { 200: loggedInSchema },
 };
-
-const actions = ['read', 'write', 'manage', 'end'] as const;
 
 const actionsSchema = {
   summary: 'What the user may do with a destination',
@@ -67,9 +55,7 @@ const actionsSchema = {
       'Such as `/queue/orders`',
     ),
   }),
-  answers: {
-    200: z.array(z.enum(actions)).describe('`manage`: purge, pause, move and retry. `end`: delete.'),
-  },
+  answers: { 200: allowedActionsSchema },
 };
 
 const logOutSchema = { summary: 'Log out', answers: { 200: done } };
@@ -170,7 +156,7 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
   });
 
   server.get('/api/v1/session/actions', { schema: actionsSchema }, ({ access, query }) =>
-    actions.filter((action) => access.denies(action, parseDestination(query.destination)) === null),
+    destinationActions.filter((action) => access.denies(action, parseDestination(query.destination)) === null),
   );
 
   server.post('/api/v1/session', { schema: logInSchema }, async (request, reply) => {

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { ConnectionView, LinkView, SubscriptionView } from '@lockstep/api';
 import { hostOf } from '@lockstep/kernel';
-import type { ConnectionView, LinkView, SubscriptionView } from '@lockstep/node';
 
 import { inSlices, streamList } from '../answers.ts';
 import { createConnectionFilter, createSubscriptionFilter } from '../visible-clients.ts';

@@ -1,61 +1,18 @@
 import { z } from 'zod';
+import type { LinkView } from '@lockstep/api';
+import { alarmSchema, explanationSchema } from '@lockstep/api/schemas';
 import { matchingKey } from '@lockstep/config';
 import type { Access } from '@lockstep/core';
 import type { ExchangeNames } from '@lockstep/kernel';
 import { parseSubject, subjectForms } from '@lockstep/node';
-import type { Alarm, AlarmCode, Explanation, ReasonCode, LinkView } from '@lockstep/node';
+import type { Alarm } from '@lockstep/node';
 
-import { accountSchema } from '../account-schema.ts';
-import { countSchema, timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';
+import { missingMembersHeader } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
 import { inputOf, queueName } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { seesAll, visibleAlarms, visibleLinks, sees, visibleExplanation, withVisibleSecrets } from '../visible.ts';
-
-export const alarm: z.ZodType<Alarm> = z
-  .object({
-    code: textSchema<AlarmCode>('Stable code for programs; see docs/operate/monitoring.md. New codes can be added'),
-    severity: z.enum(['warning', 'critical']).describe('critical: clients are blocked or refused'),
-    about: z.string().nullable().describe('Affected member, destination, link or virtual host; null: the node itself'),
-    reason: z.string().describe('Explanation of the problem'),
-    remedy: z.string().describe('Recommended action'),
-    connection: z.string().exactOptional().describe('Id of the client connection that causes it'),
-    queues: z
-      .array(z.object({ name: z.string(), messages: countSchema('Its messages'), bytes: countSchema('Their size') }))
-      .exactOptional()
-      .describe('The largest queues, for an alarm about space and a user who may see all queues'),
-    node: nodeIdSchema('Node that raised the alarm'),
-    sinceMs: timestampSchema('Start of the alarm, by the clock of that node'),
-  })
-  .meta({ id: 'Alarm' });
-
-const reason = z.looseObject({
-  code: textSchema<ReasonCode>(
-    'Stable code for programs; see docs/operate/troubleshooting.md for its meaning and fields. New codes can be added',
-  ),
-  text: z.string().describe('Explanation with a remedy'),
-});
-
-const explanation: z.ZodType<Explanation> = z
-  .object({
-    subject: z.string().describe('Subject in canonical form'),
-    kind: z.enum(['queue', 'topic', 'message']),
-    by: nodeIdSchema('Node that answered'),
-    confirmed: z.boolean().describe('Whether the answer is from the master; other nodes know less'),
-    summary: z.string().describe('Summary in one line'),
-    account: accountSchema.exactOptional().describe('Present for a queue'),
-    trace: z
-      .object({
-        destination: z.string().describe('Current destination'),
-        path: z.array(z.string()).describe('Brokers that forwarded the message, the earliest first'),
-        arrivedMs: timestampSchema('Time when it arrived from the last of them; 0: it was sent to this broker'),
-      })
-      .exactOptional()
-      .describe('Present for a message that exists and can be read'),
-    reasons: z.array(reason).describe('Reasons, the most important first'),
-  })
-  .meta({ id: 'Explanation' });
 
 /** A client with more unread bytes is disconnected. Browsers reconnect automatically. */
 const unreadBytesMax = 1024 * 1024;
@@ -65,7 +22,7 @@ const retryMs = 1000;
 const alarms = {
   summary: 'Alarms of all nodes',
   description: `The header \`${missingMembersHeader}\` names nodes that did not answer.`,
-  answers: { 200: z.array(alarm) },
+  answers: { 200: z.array(alarmSchema) },
 };
 
 const events = {
@@ -122,7 +79,7 @@ const explainSchema = {
     subject: matchingKey(subjectForms, (given) => parseSubject(given) !== null, 'Destination or message'),
     queue: queueName.optional().describe('For a message that is in several queues: the queue of the copy'),
   }),
-  answers: { 200: explanation },
+  answers: { 200: explanationSchema },
 };
 
 /** Adds the route that explains why messages are stuck. Every node accepts it and asks the master. */

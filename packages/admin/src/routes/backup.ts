@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { blockAnswerSchema } from '@lockstep/api/schemas';
 import { changeSettings, matchingKey, SettingsRefusal } from '@lockstep/config';
 import type { SettingsPorts } from '@lockstep/config';
 import { encodeText } from '@lockstep/kernel';
@@ -7,10 +8,8 @@ import type { Backup } from '@lockstep/node';
 
 import { sendOutcome } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
-import { acceptedLossInput } from '../effect-schema.ts';
-import { countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
+import { acceptedLossInput, countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
-import { changed } from './settings.ts';
 
 const backupSchema = {
   summary: 'All messages of the broker',
@@ -64,13 +63,7 @@ const importSchema = {
       .optional()
       .describe('In the last block: replaces the settings of the broker just before the messages become visible'),
   }),
-  answers: {
-    200: z.object({
-      done: z.literal(true),
-      messages: z.int().describe('Number of messages received so far'),
-      settings: changed.optional(),
-    }),
-  },
+  answers: { 200: blockAnswerSchema },
 };
 
 function listOf<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {

@@ -1,29 +1,11 @@
 import { z } from 'zod';
-import type { XaBranchView } from '@lockstep/node';
+import { branchSchema } from '@lockstep/api/schemas';
 
-import { countSchema, sendOutcome, timestampSchema } from '../answers.ts';
+import { sendOutcome } from '../answers.ts';
 import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
-const amounts = z.array(z.object({ destination: z.string(), messages: countSchema('Number of messages') })).readonly();
-
-const branch: z.ZodType<XaBranchView> = z
-  .object({
-    id: z.string().meta({ description: 'Id of the branch in this broker' }),
-    xid: z.string().meta({ description: 'Format id, global id and branch qualifier; the last two in hexadecimal' }),
-    user: z.string().nullable().meta({ description: 'The login that has prepared it; null: none' }),
-    clientId: z.string().nullable().meta({ description: 'Client id of that connection; null: none' }),
-    state: z.enum(['prepared', 'revived', 'committed', 'rolled-back']).meta({
-      description:
-        '`revived`: it may have been committed before a restore or a takeover. `committed`, `rolled-back`: an operator has decided it, and its manager has not learnt that yet',
-    }),
-    preparedMs: timestampSchema('Time of its preparation'),
-    received: amounts.meta({ description: 'The messages that it has acknowledged' }),
-    sent: amounts.meta({ description: 'The messages that its commit sends' }),
-  })
-  .meta({ id: 'XaBranch' });
-
-const listBranches = { summary: 'Unfinished XA branches, the oldest first', answers: { 200: z.array(branch) } };
+const listBranches = { summary: 'Unfinished XA branches, the oldest first', answers: { 200: z.array(branchSchema) } };
 
 const ofOneBranch = {
   params: inputOf({ id: z.string().meta({ description: 'Id of the branch in the list' }) }),

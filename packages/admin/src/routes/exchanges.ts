@@ -1,5 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
+import type { ExchangeBinding, ListedExchange } from '@lockstep/api';
+import { bindingsMax, listedExchangeSchema } from '@lockstep/api/schemas';
 import { splitComposite } from '@lockstep/core';
 import {
   addressOfTopic,
@@ -8,7 +10,6 @@ import {
   builtInExchanges,
   exchangeAddress,
   ExchangeNames,
-  exchangeTypes,
   hostOf,
   isNamedTopic,
   plainName,
@@ -18,41 +19,16 @@ import {
 } from '@lockstep/kernel';
 import type { DestinationPolicies } from '@lockstep/node';
 
-import type { ExchangeBinding, ListedExchange } from '../answer-types.ts';
-import { countSchema, missingMembersHeader } from '../answers.ts';
+import { missingMembersHeader } from '../answers.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
 import { listExchanges } from '../rabbitmq/exchanges.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues } from '../visible.ts';
 
-const bindingsMax = 200;
-
-const binding: z.ZodType<ExchangeBinding> = z.object({
-  address: z
-    .string()
-    .meta({ description: 'The exchange with the binding key', example: exchangeAddress('chat', 'room.#') }),
-  topic: z.string().describe('The topic or pattern that this stands for'),
-  queue: z.string().nullable().describe('The queue that collects it; null: clients subscribe to it'),
-  consumers: countSchema('Consumers of the queue, or subscribers of the topic'),
-  messages: countSchema('Messages that wait for them'),
-});
-
-const exchange: z.ZodType<ListedExchange> = z
-  .object({
-    name: z.string().describe('With a `*` at its end: all exchanges that begin with the rest'),
-    type: z.enum(exchangeTypes),
-    topics: z.string().nullable().describe('Pattern of its topics; null: each exchange has its own'),
-    isBuiltIn: z.boolean().describe('Whether it works without an entry in the settings, and has none'),
-    bindings: z
-      .object({ items: z.array(binding), count: countSchema('Number of bindings, listed or not') })
-      .describe(`The first ${bindingsMax} of those that the user may see`),
-  })
-  .meta({ id: 'Exchange' });
-
 const schema = {
   summary: 'The exchanges, with the queues and subscribers that get their messages',
   description: `The header \`${missingMembersHeader}\` names nodes that did not answer.`,
-  answers: { 200: z.array(exchange) },
+  answers: { 200: z.array(listedExchangeSchema) },
 };
 
 type Receiver = Omit<ExchangeBinding, 'address'>;

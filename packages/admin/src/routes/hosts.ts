@@ -1,31 +1,18 @@
 import { z } from 'zod';
+import type { HostConnections, HostQueue } from '@lockstep/api';
+import { hostConnectionsSchema, hostQueueSchema, listAnswer, listedHostSchema } from '@lockstep/api/schemas';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, hostOf } from '@lockstep/kernel';
 import type { DestinationPolicies } from '@lockstep/node';
 
-import type { HostConnections, HostQueue, ListedHost } from '../answer-types.ts';
-import { countSchema, listAnswer, missingMembersHeader, nodeIdSchema, streamList } from '../answers.ts';
+import { missingMembersHeader, streamList } from '../answers.ts';
 import { plainQueue } from '../hosts/host-view.ts';
 import { queueListQuery } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleQueues, visibleQueuesPage } from '../visible.ts';
-import { hostQueueSchema, withPolicies } from './queues.ts';
+import { withPolicies } from './queues.ts';
 
-const host: z.ZodType<ListedHost> = z
-  .object({
-    name: z.string().meta({ description: '`/`: the default host' }),
-    messages: countSchema('Messages and schedules in its queues'),
-    bytes: countSchema('Size of their headers and bodies'),
-    connections: countSchema('Its connections at the node that answers'),
-    maxConnections: countSchema('Limit at each node; 0: none'),
-    maxBytes: countSchema('Limit for `bytes`; 0: none'),
-    administers: z
-      .boolean()
-      .meta({ description: 'Whether the user may close its connections and remove its schedules' }),
-  })
-  .meta({ id: 'VirtualHost' });
-
-const schema = { summary: 'The virtual hosts that the user may use', answers: { 200: z.array(host) } };
+const schema = { summary: 'The virtual hosts that the user may use', answers: { 200: z.array(listedHostSchema) } };
 
 const queues = {
   summary: 'The queues of all virtual hosts that the user may use',
@@ -34,18 +21,10 @@ const queues = {
   answers: { 200: listAnswer(hostQueueSchema) },
 };
 
-const connectionCount: z.ZodType<HostConnections> = z
-  .object({
-    host: z.string(),
-    node: nodeIdSchema('Node at which the clients are'),
-    connections: countSchema('At least 1'),
-  })
-  .meta({ id: 'HostConnections' });
-
 const connections = {
   summary: 'The number of connections of each virtual host of the user, by node',
   description: `The header \`${missingMembersHeader}\` names nodes that did not answer.`,
-  answers: { 200: z.array(connectionCount) },
+  answers: { 200: z.array(hostConnectionsSchema) },
 };
 
 function withHost(queue: QueueStatus): HostQueue {

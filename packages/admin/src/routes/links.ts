@@ -1,56 +1,24 @@
 import { z } from 'zod';
-import type { LinkView, RemoteBacklogView } from '@lockstep/node';
+import {
+  backlogSchema,
+  done,
+  handOverDoneSchema,
+  linkDoneSchema,
+  linkViewSchema,
+  queueAdminDone,
+} from '@lockstep/api/schemas';
 
-import { countSchema, timestampSchema, done, sendOutcome, queueAdminDone } from '../answers.ts';
+import { sendOutcome } from '../answers.ts';
 import { inputOf, numberFrom } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleLinks } from '../visible.ts';
-
-const linkView: z.ZodType<LinkView> = z
-  .object({
-    name: z.string(),
-    state: z.enum(['paused', 'waiting', 'connecting', 'greeting', 'open']),
-    peer: z.string().nullable().describe('The remote broker; null: it has never answered'),
-    downSinceMs: timestampSchema('Time since which the link is down; null: it is up').nullable(),
-    lastError: z.object({ reason: z.string(), atMs: timestampSchema('Time of the error') }).nullable(),
-    bound: countSchema('Messages for the remote broker that it has not confirmed'),
-    handedOver: countSchema('Messages that the remote broker has confirmed'),
-    taken: countSchema('Messages received from the remote broker'),
-    configured: z.enum(['here', 'there', 'nowhere']).describe('Broker whose configuration contains the link'),
-    uri: z.string().nullable().describe('URI of the remote broker; null: the remote broker connects'),
-    duplex: z.boolean().nullable().describe('Whether messages pass in both directions'),
-    localHost: z.string().exactOptional().describe('Its virtual host here; absent: the default one'),
-    further: z
-      .array(z.object({ from: z.string().describe('The nearer broker'), to: z.string().describe('The other broker') }))
-      .exactOptional()
-      .describe('Links between other brokers behind this link, whether they are up or not'),
-    drained: z
-      .array(
-        z.object({
-          queue: z.string().describe('Name of the queue in the configuration'),
-          messages: countSchema('Messages that this master has stored'),
-          lastMs: timestampSchema('Time of the last message; null: none').nullable(),
-        }),
-      )
-      .exactOptional()
-      .describe('Queues that the link drains from the remote broker (`drain`)'),
-    obstacles: z
-      .array(z.object({ destination: z.string(), reason: z.string(), remedy: z.string() }))
-      .exactOptional()
-      .describe('Destinations whose messages a link to another product leaves where they are'),
-  })
-  .meta({ id: 'Link' });
 
 function noMaster(subject: string): object {
   return { reason: `no master answers, and only the master knows the ${subject}: try again later` };
 }
 
-const listLinks = { summary: 'Links to other brokers', answers: { 200: z.array(linkView) } };
+const listLinks = { summary: 'Links to other brokers', answers: { 200: z.array(linkViewSchema) } };
 const params = inputOf({ name: z.string().describe('Name of the link in the list') });
-const paused = z.object({
-  done: z.literal(true),
-  warning: z.string().exactOptional().describe('Present if a restart would end the pause'),
-});
 const summaries = {
   pause: 'Stop transfers over a link until it is resumed',
   resume: 'Resume transfers over a paused link',
@@ -58,26 +26,9 @@ const summaries = {
     'Return messages that wait for a permanently lost broker to their queues; if it received them, they are delivered twice',
 } as const;
 
-const backlog: z.ZodType<RemoteBacklogView> = z
-  .object({
-    broker: z.string().describe('The broker that cannot be reached'),
-    isReplaced: z
-      .boolean()
-      .exactOptional()
-      .describe('An unrelated cluster is connected in its place, and does not get these messages'),
-    durableSubscriptions: countSchema('Topics and patterns whose messages are kept until the broker returns'),
-    messages: countSchema('Messages of topics that wait for the broker'),
-    queueMessages: countSchema(
-      'Messages of queues that are in transfer to it, or whose only consumers were there; absent: none',
-    ).exactOptional(),
-    bytes: countSchema('Size of the headers and bodies of `messages`'),
-    sinceMs: timestampSchema('Time at which the oldest of them was sent; null: there are none').nullable(),
-  })
-  .meta({ id: 'RemoteBacklog' });
-
 const listBacklogs = {
   summary: 'Messages that wait for linked brokers that cannot be reached',
-  answers: { 200: z.array(backlog) },
+  answers: { 200: z.array(backlogSchema) },
 };
 
 const discard = {
@@ -92,9 +43,7 @@ const discard = {
 const handOver = {
   summary: 'Give a broker that has lost its data the kept messages of the topics that it durably wants now',
   params: inputOf({ broker: z.string().describe('Id of the broker in the list') }),
-  answers: {
-    200: z.object({ done: z.literal(true), topics: countSchema('Topics and patterns that the broker durably wants') }),
-  },
+  answers: { 200: handOverDoneSchema },
 };
 
 const discardOversized = {
@@ -111,7 +60,7 @@ export function addLinkRoutes(server: TypedServer): void {
   });
 
   for (const type of ['pause', 'resume', 'release'] as const) {
-    const schema = { summary: summaries[type], params, answers: { 200: type === 'pause' ? paused : done } };
+    const schema = { summary: summaries[type], params, answers: { 200: type === 'pause' ? linkDoneSchema : done } };
     server.post(`/api/v1/links/:name/${type}`, { schema }, async ({ params, node }, reply) =>
       sendOutcome(reply, await node.services.links.execute({ type, link: params.name }), 409),
     );

@@ -1,6 +1,7 @@
 import { z } from 'zod';
+import type { ReloadDone } from '@lockstep/api';
+import { diagnosisViewSchema, reloadDoneSchema, userViewSchema } from '@lockstep/api/schemas';
 import type { RunningNode } from '@lockstep/node';
-import type { UserView } from '@lockstep/security';
 
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { numberFrom, inputOf } from '../inputs.ts';
@@ -25,14 +26,7 @@ const secondsMax = 60;
 const diagnosisSchema = {
   summary: 'Diagnostic data of this node',
   description: 'For troubleshooting. The content can change at any time, so programs should not rely on it.',
-  answers: {
-    200: z.object({
-      configuration: z.unknown().describe('The last loaded configuration, without secrets'),
-      replicatedLog: z.unknown(),
-      process: z.unknown().describe('Versions, memory and other details of the process'),
-      log: z.string().describe('The last lines of the log'),
-    }),
-  },
+  answers: { 200: diagnosisViewSchema },
 };
 
 const profileSchema = {
@@ -70,32 +64,10 @@ export function addDiagnosisRoutes(
   });
 }
 
-export const grantedPermissions: z.ZodType<UserView['permissions']> = z
-  .array(
-    z.object({
-      host: z.string().exactOptional(),
-      match: z.string(),
-      may: z.array(z.enum(['read', 'write', 'create', 'watch', 'admin'])),
-    }),
-  )
-  .describe('The first permission that matches a destination applies; without a match, the user has no rights');
-
-const user: z.ZodType<UserView> = z
-  .object({
-    name: z.string(),
-    level: z.string().describe('The level of a destination that `{user}` stands for in `permissions`'),
-    groups: z.array(z.string()),
-    hasPassword: z.boolean().describe('Whether the user has a password; otherwise only a certificate is accepted'),
-    hasRabbitMqHash: z.boolean().describe('Whether the password still has the weaker hash that it had at RabbitMQ'),
-    link: z.boolean().describe('Whether other brokers may log in as this user'),
-    permissions: grantedPermissions,
-  })
-  .meta({ id: 'User' });
-
 const usersSchema = {
   summary: 'Users and their permissions',
   description: 'Those of the broker and those of this node. Without users, every client may do everything.',
-  answers: { 200: z.array(user) },
+  answers: { 200: z.array(userViewSchema) },
 };
 
 /** Adds `GET /api/v1/users`. The answer contains no password hashes. */
@@ -104,20 +76,14 @@ export function addUserRoute(server: TypedServer, gate: AdminAuthenticator | nul
 }
 
 export type ReloadOutcome =
-  /** `atNextStart` lists changed keys that take effect only after a restart. */
-  | { readonly done: true; readonly atNextStart: readonly string[] }
+  | ReloadDone
   /** The previous configuration stays in effect. */
   | { readonly done: false; readonly reason: string };
 
 const reloadSchema = {
   summary: 'Reload the configuration of this node',
   description: 'Like SIGHUP. An invalid configuration changes nothing.',
-  answers: {
-    200: z.object({
-      done: z.literal(true),
-      atNextStart: z.array(z.string()).describe('Changed keys that take effect only after a restart'),
-    }),
-  },
+  answers: { 200: reloadDoneSchema },
 };
 
 /** Adds `POST /api/v1/reload`, which reloads the configuration of the node that receives it. */

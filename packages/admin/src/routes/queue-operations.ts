@@ -1,11 +1,12 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
+import { contentsSchema, done, queueAdminDone } from '@lockstep/api/schemas';
 import { textKey, valueKey } from '@lockstep/config';
 import { explainSelectorError, findDenied, parseSelector, Selector } from '@lockstep/core';
 import { frameHeaders } from '@lockstep/node';
 import type { ConfirmedLoss, QueueAdminRequest } from '@lockstep/node';
 
-import { countSchema, queueAdminDone, sendOutcome, done } from '../answers.ts';
+import { sendOutcome } from '../answers.ts';
 import { numberFrom, queueName, inputOf, textInput, topicName } from '../inputs.ts';
 import { remoteAddressOf } from '../login/require-login.ts';
 import { invalidRequest } from '../problems.ts';
@@ -54,14 +55,7 @@ const contents = {
   summary: 'What a purge or a deletion would destroy',
   description: 'It changes nothing.',
   params,
-  answers: {
-    200: z.object({
-      through: countSchema('The present position of the log'),
-      ready: countSchema('Messages that no consumer holds, which a purge deletes'),
-      freedBytes: countSchema('Their size, without the messages that other queues also have'),
-      held: countSchema('Unacknowledged messages, which only a deletion destroys'),
-    }),
-  },
+  answers: { 200: contentsSchema },
 };
 
 /** The keys with which a request names the loss that its user has seen. */

@@ -1,6 +1,14 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 
+import type { SettingsHistoryItem } from '@lockstep/api';
+import {
+  adoptionResultSchema,
+  changeResultSchema,
+  documentDescription,
+  historyItemSchema,
+  settingsViewSchema,
+} from '@lockstep/api/schemas';
 import {
   addAliases,
   adoptEntries,
@@ -17,65 +25,14 @@ import {
   secretVariable,
   SettingsRefusal,
 } from '@lockstep/config';
-import type {
-  AdoptionResult,
-  ChangeRequest,
-  ChangeResult,
-  SettingsDocument,
-  SettingsHistoryItem,
-  SettingsPorts,
-  SettingsView,
-} from '@lockstep/config';
+import type { ChangeRequest, SettingsDocument, SettingsPorts } from '@lockstep/config';
 import { hashUnlessSame } from '@lockstep/security';
 
-import { acceptedLossInput, effectSchema, lossSchema } from '../effect-schema.ts';
-import { sendOutcome, countSchema, timestampSchema } from '../answers.ts';
-import { countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
+import { sendOutcome } from '../answers.ts';
+import { acceptedLossInput, countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
-const texts = (description: string): z.ZodType<readonly string[]> => z.array(z.string()).describe(description);
-const document = objectInput.describe(
-  'The keys `users`, `permissions`, `destinations`, `exchanges`, `links`, `hosts` and `virtualHosts` of the configuration file',
-);
-
-const historyItem = z.object({
-  revision: countSchema('0: the broker has no settings'),
-  atMs: timestampSchema('Time of the change'),
-  author: z.string().nullable().describe('The user who made it; null: no login was required'),
-  changes: texts('The differences to the revision before, as text'),
-});
-
-const view: z.ZodType<SettingsView> = historyItem
-  .extend({
-    document,
-    confirmed: z.boolean().describe('False: no master has answered, and this is the copy of the node'),
-    localUsers: texts('Users in the configuration of the node that answers. They win by name.'),
-    localKeys: texts('Keys that the configuration of this node sets. They apply while the document lacks them.'),
-  })
-  .meta({ id: 'Settings' });
-
-const result = z.object({
-  done: z.literal(true),
-  revision: countSchema('The new revision, or else the latest one'),
-  changed: z.boolean().describe('False for a dry run, and if there are no differences'),
-  differences: z.array(
-    z.object({
-      change: z.enum(['added', 'removed', 'changed']),
-      section: z.string(),
-      name: z.string().nullable().describe('`name` or `match` of the entry; null: the whole section'),
-      details: z.string(),
-    }),
-  ),
-  effect: effectSchema,
-  loss: lossSchema.describe('The value for `acceptedLoss` that limits the change to this effect'),
-  warnings: texts('Entries that never apply, and other probable mistakes'),
-  needsAllowOpen: z.boolean().describe('Whether the change is refused without `allowOpen`'),
-  overrides: z
-    .array(z.object({ node: z.string(), users: texts('Local users'), keys: texts('Keys that apply again') }))
-    .describe('The nodes whose own configuration overrides the change'),
-  pending: texts('Members that have not confirmed the new revision. They get it when they catch up.'),
-});
-export const changed: z.ZodType<ChangeResult> = result.meta({ id: 'SettingsChange' });
+const document = objectInput.describe(documentDescription);
 
 const changeOptions = {
   baseRevision: countInput
@@ -97,12 +54,12 @@ const read = {
       .optional()
       .describe('Default: the latest'),
   }),
-  answers: { 200: view },
+  answers: { 200: settingsViewSchema },
 };
 
 const history = {
   summary: 'The latest revisions of the settings, newest first',
-  answers: { 200: z.array(historyItem.meta({ id: 'SettingsRevision' })) },
+  answers: { 200: z.array(historyItemSchema) },
 };
 
 const keys = {
@@ -118,7 +75,7 @@ const replace = {
     withLinks: flagInput.describe('Also change the links of a broker that was restored under another id'),
     ...changeOptions,
   }),
-  answers: { 200: changed },
+  answers: { 200: changeResultSchema },
 };
 
 const edit = {
@@ -150,7 +107,7 @@ const edit = {
       .describe('Index of the entry in its list. By default a new pattern goes before the first one that covers it.'),
     ...changeOptions,
   }),
-  answers: { 200: changed },
+  answers: { 200: changeResultSchema },
 };
 
 const adopt = {
@@ -159,14 +116,7 @@ const adopt = {
     document: objectInput.optional().describe('The entries. Default: those in the file of the node that answers.'),
     ...changeOptions,
   }),
-  answers: {
-    200: result.extend({
-      keys: texts('The keys to delete from the files of the nodes'),
-      secrets: z
-        .array(z.object({ name: z.string(), key: z.string(), variable: z.string() }))
-        .describe('Secrets that each node needs in `secrets` or in the variable, before the keys are deleted'),
-    }) satisfies z.ZodType<AdoptionResult>,
-  },
+  answers: { 200: adoptionResultSchema },
 };
 
 function describeRevision(one: {

@@ -1,24 +1,14 @@
 import { z } from 'zod';
-import type { ClockView, ScheduleView } from '@lockstep/node';
+import { clockDoneSchema, clockSchema, scheduleSchema } from '@lockstep/api/schemas';
 
-import { timestampSchema, nodeIdSchema, missingMembersHeader, sendOutcome } from '../answers.ts';
+import { missingMembersHeader, sendOutcome } from '../answers.ts';
 import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
-const clock: z.ZodType<ClockView> = z
-  .object({
-    node: nodeIdSchema('Id of the node'),
-    isMaster: z.boolean().meta({ description: 'Whether the broker’s time follows this node’s clock' }),
-    clockMs: timestampSchema('Time of the machine'),
-    brokerMs: timestampSchema('The broker’s time, as known by the node'),
-    timeZoneData: z
-      .string()
-      .exactOptional()
-      .meta({ description: 'Version of the node’s time zone data, such as 2025c' }),
-  })
-  .meta({ id: 'Clock' });
-
-const listClocks = { summary: 'The clocks of all nodes, and the broker’s time', answers: { 200: z.array(clock) } };
+const listClocks = {
+  summary: 'The clocks of all nodes, and the broker’s time',
+  answers: { 200: z.array(clockSchema) },
+};
 
 const setTime = {
   summary: 'Set the broker’s time to the clock of the master',
@@ -29,31 +19,12 @@ const setTime = {
       .default(false)
       .meta({ description: 'Move the time forward even if messages have a time to live, and may expire' }),
   }),
-  answers: {
-    200: z.object({
-      done: z.literal(true),
-      byMs: z.int().meta({ description: 'Change of the broker’s time in milliseconds; negative: it moved back' }),
-    }),
-  },
+  answers: { 200: clockDoneSchema },
 };
-
-const job: z.ZodType<ScheduleView> = z
-  .object({
-    id: z.string().meta({ description: 'Id of the schedule; its messages have it in the header `scheduledJobId`' }),
-    name: z.string().meta({ description: 'lockstep-schedule; empty: none' }),
-    destination: z.string(),
-    nextMs: timestampSchema('Time of the next message; null: it is being sent').nullable(),
-    delayMs: z.int().meta({ description: 'AMQ_SCHEDULED_DELAY' }),
-    periodMs: z.int().meta({ description: 'AMQ_SCHEDULED_PERIOD' }),
-    repeat: z.int().nullable().meta({ description: 'AMQ_SCHEDULED_REPEAT; null: no limit' }),
-    cron: z.string().meta({ description: 'AMQ_SCHEDULED_CRON; empty: none' }),
-    timeZone: z.string().meta({ description: 'Time zone of `cron`; empty without `cron`' }),
-  })
-  .meta({ id: 'Job' });
 
 const listJobs = {
   summary: 'Schedules, the next to run first',
-  answers: { 200: z.array(job) },
+  answers: { 200: z.array(scheduleSchema) },
 };
 
 const removeJob = {

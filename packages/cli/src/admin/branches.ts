@@ -1,6 +1,6 @@
 // The commands for XA branches.
+import type { XaBranchView } from '@lockstep/api';
 import { formatTimestamp } from '@lockstep/node';
-import type { XaBranchView } from '@lockstep/node';
 import { jsonText, printText } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 
-import type { NodeStatus } from '@lockstep/node';
+import type { Diagnosis, NodeStatus } from '@lockstep/api';
 import {
   CommandError,
   exitCodes,
@@ -36,11 +36,6 @@ const views: readonly (readonly [name: string, path: string])[] = [
 ];
 const profileSecondsMax = 60;
 const answerMs = 10_000;
-
-interface Diagnosis {
-  readonly log: string;
-  readonly [name: string]: unknown;
-}
 
 /**
  * Writes diagnostic data of a node to `file`, a gzipped tar archive, or to standard output if it is `-`.

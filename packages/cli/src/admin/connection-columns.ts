@@ -1,5 +1,5 @@
+import type { ConnectionView } from '@lockstep/api';
 import { formatByteCount, formatDuration } from '@lockstep/node';
-import type { ConnectionView } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 interface Column {

@@ -1,6 +1,6 @@
+import type { HandOverDone, LinkDone, LinkView, QueueAdminDone, RemoteBacklogView } from '@lockstep/api';
 import { hasPrefix } from '@lockstep/kernel';
 import { describeReplaced, formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
-import type { DiscardOutcome, HandOverOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
 import { CommandError, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
@@ -94,7 +94,7 @@ export async function discardBacklog(
   flags: AdminFlags & { readonly oversized?: boolean },
 ): Promise<void> {
   const path = `/api/v1/backlogs/${encodeURIComponent(broker)}${flags.oversized === true ? '/oversized' : ''}`;
-  const outcome = (await askAdmin(adminUrlOf(flags), 'DELETE', path)) as Extract<DiscardOutcome, { done: true }>;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'DELETE', path)) as QueueAdminDone;
   const ended = flags.oversized === true ? '' : ', and its subscriptions here have ended';
   const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted${ended}`;
   printText(flags.json === true ? jsonText(outcome) : deleted);
@@ -103,7 +103,7 @@ export async function discardBacklog(
 /** @throws CommandError */
 export async function handOverBacklog(broker: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/backlogs/${encodeURIComponent(broker)}/hand-over`;
-  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as Extract<HandOverOutcome, { done: true }>;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as HandOverDone;
   const text = `broker ${broker} durably wants ${formatQuantity(outcome.topics, 'topic')}, and now gets the messages that were kept of ${outcome.topics === 1 ? 'it' : 'them'}, behind newer ones. If a topic retains messages there, an old message thus becomes its latest: publish the current value again when the kept messages have arrived. Other messages stay: \`lockstep links\` shows what is left. If the master changes meanwhile, repeat this command`;
   printText(flags.json === true ? jsonText(outcome) : text);
 }
@@ -120,7 +120,7 @@ const confirmations = {
 /** @throws CommandError */
 export async function controlLink(type: keyof typeof confirmations, link: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/links/${encodeURIComponent(link)}/${type}`;
-  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as LinkOutcome;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as LinkDone;
   printText(flags.json === true ? jsonText(outcome) : confirmations[type](link));
   if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }

@@ -1,16 +1,16 @@
 import { missingMembersHeader } from '@lockstep/admin';
-import { escapeControls } from '@lockstep/kernel';
-import { formatByteCount, formatDuration, formatList, formatTimestamp } from '@lockstep/node';
 import type {
-  Alarm,
-  ClockOutcome,
+  ClockDone,
   ClockView,
   ConnectionView,
   ScheduleView,
   SubscriptionView,
   TopicDropView,
   TopicView,
-} from '@lockstep/node';
+} from '@lockstep/api';
+import { escapeControls } from '@lockstep/kernel';
+import { formatByteCount, formatDuration, formatList, formatTimestamp } from '@lockstep/node';
+import type { Alarm } from '@lockstep/node';
 import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
@@ -152,9 +152,7 @@ export async function clocks(flags: ClockFlags): Promise<void> {
 
 export async function setTime(flags: ClockFlags): Promise<void> {
   const { force = false } = flags;
-  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/clocks', { force })) as ClockOutcome & {
-    readonly done: true;
-  };
+  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/clocks', { force })) as ClockDone;
   const { byMs } = outcome;
   const text = `the broker's time is set to the master's clock: it moved ${byMs < 0 ? 'back' : 'forward'} by ${formatDuration(Math.abs(byMs))}`;
   printText(flags.json === true ? jsonText(outcome) : text);

@@ -1,6 +1,6 @@
+import type { LoginTest } from '@lockstep/api';
 import { defaultHost } from '@lockstep/kernel';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
-import type { LoginTest } from '@lockstep/security';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';

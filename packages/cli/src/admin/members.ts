@@ -1,7 +1,7 @@
+import type { MembersAnswer, MemberWithRole, NodeStatus } from '@lockstep/api';
 import { idAllowed, idPattern, parseAddress } from '@lockstep/config';
 import { formatAddress } from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
-import type { MembersAnswer, MemberWithRole, NodeStatus } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';

@@ -1,8 +1,8 @@
-import type { PolicyInForce } from '@lockstep/config';
+import type { ContentsView, NodeStatus, Page, PolicyInForce, QueueAdminDone } from '@lockstep/api';
 import { destroyingReasons, explainSelectorError, leaveReasons, parseSelector, Selector } from '@lockstep/core';
-import type { QueueAccount, QueueContents, QueueStatus } from '@lockstep/core';
+import type { QueueAccount, QueueStatus } from '@lockstep/core';
 import { formatByteCount, formatDuration, leaveTexts, parseDestination } from '@lockstep/node';
-import type { NodeStatus, Page, QueueAdminResult, QueueAdminView } from '@lockstep/node';
+import type { QueueAdminView } from '@lockstep/node';
 import {
   CommandError,
   exitCodes,
@@ -148,7 +148,7 @@ async function runOperation(
   { method, path, body }: { readonly method: 'POST' | 'DELETE'; readonly path: string; readonly body?: object },
   resultText: (messages: number, remains: boolean) => string,
 ): Promise<void> {
-  const outcome = (await askAdmin(adminUrlOf(flags), method, path, body, operationMs)) as QueueAdminResult;
+  const outcome = (await askAdmin(adminUrlOf(flags), method, path, body, operationMs)) as QueueAdminDone;
   printText(
     flags.json === true ? jsonText(outcome) : resultText(outcome.messages, outcome.done && outcome.remains === true),
   );
@@ -162,7 +162,7 @@ async function previewPurge(queue: string, flags: AdminFlags): Promise<void> {
     pathOf(queue, '/contents'),
     undefined,
     operationMs,
-  )) as Omit<QueueContents, 'newer'>;
+  )) as ContentsView;
   if (flags.json === true) return printText(jsonText(contents));
   const { ready, freedBytes, held } = contents;
   const kept = held === 0 ? '' : `, and leave ${formatCount(held, 'unacknowledged message')}`;

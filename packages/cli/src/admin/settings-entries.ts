@@ -1,11 +1,10 @@
-import type { ListedHost } from '@lockstep/admin';
+import type { ListedHost, UserView } from '@lockstep/api';
 import { appliesToHost, defaultHost, escapeControls } from '@lockstep/kernel';
 import { configJsonSchema, entriesOf, entryKeys, formatValue, getIn, passwordOf } from '@lockstep/config';
 import type { EntryEdit, EntrySection } from '@lockstep/config';
 import { formatList } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 import { hashUnlessSame } from '@lockstep/security';
-import type { UserView } from '@lockstep/security';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import { readPassword } from '../passwd.ts';

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 
+import type { AdoptionResult, ChangeResult, SettingsHistoryItem, SettingsView } from '@lockstep/api';
 import {
   checkDocument,
   effectLines,
@@ -8,7 +9,6 @@ import {
   pickDocument,
   readYamlFile,
 } from '@lockstep/config';
-import type { AdoptionResult, ChangeResult, SettingsHistoryItem, SettingsView } from '@lockstep/config';
 import { escapeControls } from '@lockstep/kernel';
 import { exceedsLoss, formatList, formatTimestamp } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';

@@ -1,6 +1,7 @@
+import type { ClusterMemberStatus, MembersAnswer, NodeStatus } from '@lockstep/api';
 import { escapeControls } from '@lockstep/kernel';
 import { formatAccount, formatDuration, formatList, formatQuantity, parseSubject, subjectForms } from '@lockstep/node';
-import type { Alarm, ClusterMemberStatus, Explanation, MembersAnswer, NodeStatus, Reason } from '@lockstep/node';
+import type { Alarm, Explanation, Reason } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, onOutputEnd, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';

@@ -1,6 +1,6 @@
+import type { TakeoverDone } from '@lockstep/api';
 import { formatDuration, formatList, formatTimestamp, unknownSettings } from '@lockstep/node';
 import { CommandError, jsonText, printText } from '@lockstep/platform/program';
-import type { TakeoverPlan } from '@lockstep/raft-log';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
@@ -21,7 +21,7 @@ export async function requestTakeover(flags: TakeoverFlags): Promise<void> {
   const without = (flags.without ?? []).flatMap((ids) => ids.split(',')).map(checkedId);
   const body = { yes, planned, without };
   const asking = askAdmin(adminUrlOf(flags), 'POST', '/api/v1/takeover', body, answerMs);
-  const plan = (await asking.catch(addRemedy)) as TakeoverPlan;
+  const plan = (await asking.catch(addRemedy)) as TakeoverDone;
   if (flags.json === true) return printText(jsonText(plan));
   const lines = planned ? describeSwitch(plan, yes) : describeTakeover(plan, yes);
   const removed = without.length === 0 ? [] : [`  ${yes ? 'removed' : 'to be removed'}: ${formatList(without)}`];
@@ -42,7 +42,7 @@ function addRemedy(error: unknown): never {
   throw new CommandError(error.exitCode, `${error.message}; ${remedy}`, error);
 }
 
-function describeSwitch({ leader, members, former }: TakeoverPlan, isDone: boolean): readonly string[] {
+function describeSwitch({ leader, members, former }: TakeoverDone, isDone: boolean): readonly string[] {
   return [
     isDone
       ? `the sites have exchanged their roles: node ${leader} is the master`
@@ -53,7 +53,7 @@ function describeSwitch({ leader, members, former }: TakeoverPlan, isDone: boole
 }
 
 function describeTakeover(
-  { leader, position, reachedMs, lacking, members, former, ahead }: TakeoverPlan,
+  { leader, position, reachedMs, lacking, members, former, ahead }: TakeoverDone,
   isDone: boolean,
 ): readonly string[] {
   const time =

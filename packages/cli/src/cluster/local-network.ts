@@ -1,8 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-
-import type { LinkView } from '@lockstep/node';
+import type { LinkView } from '@lockstep/api';
 
 import { LocalCluster } from './local-cluster.ts';
 import type { LocalClusterOptions } from './local-cluster.ts';

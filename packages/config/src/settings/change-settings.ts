@@ -1,3 +1,4 @@
+import type { ChangeResult, Difference, FileOverride, SettingsLoss } from '@lockstep/api';
 import type { SettingsRevision } from '@lockstep/core';
 import { everyHost, runInTurns } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
@@ -12,7 +13,6 @@ import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { findAccessWarnings } from './access-warnings.ts';
 import { findDifferences, summarizeDifferences } from './differences.ts';
-import type { ChangeLoss, ChangeResult, Difference, FileOverride } from './answers.ts';
 import { editEntry, SettingsRefusal } from './edit-document.ts';
 import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
@@ -43,7 +43,7 @@ export interface ChangeRequest {
   /** Whether the change may remove a virtual host that has messages. */
   readonly force?: boolean;
   /** The most that the change may remove of the stored messages; absent: any amount. */
-  readonly acceptedLoss?: ChangeLoss | undefined;
+  readonly acceptedLoss?: SettingsLoss | undefined;
   /** Whether a whole document may change the links of a broker that was restored under another id. */
   readonly withLinks?: boolean;
   /**

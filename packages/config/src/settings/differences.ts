@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 
+import type { Difference } from '@lockstep/api';
 import { escapeControls, isObject } from '@lockstep/kernel';
 
 import { documentKeys } from '../settings-document.ts';
 import type { SettingsDocument } from '../settings-document.ts';
-import type { Difference } from './answers.ts';
 import { hostedSections } from '../host-schema.ts';
 
 /** The sections that are lists of entries, with the key that identifies an entry. */

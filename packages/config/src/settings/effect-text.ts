@@ -1,8 +1,7 @@
+import type { AccessChange, PolicyChange, SettingsEffect } from '@lockstep/api';
 import type { LossForecast, QueueLoss } from '@lockstep/core';
 import { escapeControls } from '@lockstep/kernel';
 import { formatList, formatQuantity } from '@lockstep/node';
-
-import type { AccessChange, PolicyChange, SettingsEffect } from './answers.ts';
 
 type Counts = Pick<QueueLoss, 'destroyed' | 'deadLettered'>;
 

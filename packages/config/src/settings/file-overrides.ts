@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
+import type { FileOverride } from '@lockstep/api';
 import type { SettingsRevision } from '@lockstep/core';
 import { DiskError, escapeControls } from '@lockstep/kernel';
 import type { Disk, Logger } from '@lockstep/kernel';
@@ -9,8 +10,10 @@ import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log
 
 import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
-import type { FileEntries } from './answers.ts';
 import { entriesOf } from './differences.ts';
+
+/** Entries of a node's own configuration. `keys` are those other than `users`. */
+export type FileEntries = Omit<FileOverride, 'node'>;
 
 type LocalSettings = Pick<NodeSettings, 'security' | 'localKeys'>;
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
+import type { AccessChange, SettingsEffect, SettingsLoss } from '@lockstep/api';
 import type { QueueStatus } from '@lockstep/core';
 import {
   defaultHost,
@@ -18,7 +19,6 @@ import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { findUnusedInStream } from '../unused-policy-keys.ts';
 import { findStrandedSubscriptions } from './access-warnings.ts';
-import type { AccessChange, ChangeLoss, SettingsEffect } from './answers.ts';
 import { entriesOf } from './differences.ts';
 import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
 import { findPermissionSideEffects } from './permission-side-effects.ts';
@@ -59,7 +59,7 @@ export async function findEffect(
   [before, after]: readonly [Compared, Compared],
 ): Promise<{
   readonly effect: SettingsEffect;
-  readonly loss: ChangeLoss;
+  readonly loss: SettingsLoss;
   readonly missing: readonly string[];
   readonly flows: readonly string[];
 }> {

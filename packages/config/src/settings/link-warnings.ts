@@ -1,6 +1,7 @@
+import type { LinkView } from '@lockstep/api';
 import { isNamedTopic, virtualTopicOf } from '@lockstep/kernel';
 import { networkTtlOf } from '@lockstep/node';
-import type { DestinationRule, LinkView } from '@lockstep/node';
+import type { DestinationRule } from '@lockstep/node';
 
 import type { NodeSettings } from '../load-config.ts';
 

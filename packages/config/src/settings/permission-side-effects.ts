@@ -1,6 +1,7 @@
 // The rights that groups lose by a change, and the destinations that a new entry of `permissions` does not reach.
 import { isDeepStrictEqual } from 'node:util';
 
+import type { SideEffect } from '@lockstep/api';
 import { DestinationPattern } from '@lockstep/core';
 import { appliesToHost, bareName, hostOf, isNamedDestination, isNamedQueue, plainName } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
@@ -8,7 +9,6 @@ import { formatList } from '@lockstep/node';
 import { EVERY_GROUP, HostPermissions, isRuleOfBroker, USER_PLACEHOLDER, withUserLevel } from '@lockstep/security';
 import type { Grantee, PermissionRule, SecuritySettings } from '@lockstep/security';
 
-import type { SideEffect } from './answers.ts';
 import { findProbes, idOfEntry } from './probes.ts';
 import type { Probe } from './probes.ts';
 import { formatEntry, formatSome, SideEffectCases } from './side-effects.ts';

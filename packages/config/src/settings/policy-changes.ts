@@ -1,3 +1,4 @@
+import type { PolicyChange, SideEffect } from '@lockstep/api';
 import { defaultHost, everyHost, hostOf, inHost, isForwardQueue } from '@lockstep/kernel';
 import { isDeepStrictEqual } from 'node:util';
 
@@ -8,7 +9,6 @@ import { DestinationPolicies } from '@lockstep/node';
 import type { DestinationRule } from '@lockstep/node';
 
 import { defaultRule, formatWithUnit } from './policy-in-force.ts';
-import type { PolicyChange, SideEffect } from './answers.ts';
 import type { SettingsEntry } from './differences.ts';
 import { formatKey, formatQueues } from './effect-text.ts';
 import { PolicySideEffects } from './policy-side-effects.ts';

@@ -1,3 +1,4 @@
+import type { PolicyEntry, PolicyInForce } from '@lockstep/api';
 import { defaultPolicyValues, policyDestinationOf, policyKeyNames, policyKeys } from '@lockstep/core';
 import type { MeaningOfZero, PolicyKeyName, PolicyValue } from '@lockstep/core';
 import {
@@ -11,46 +12,6 @@ import {
 } from '@lockstep/kernel';
 import { faultAlarmMs, formatByteCount, formatQuantity } from '@lockstep/node';
 import type { DestinationPolicies, DestinationRule } from '@lockstep/node';
-import { z } from 'zod';
-
-/** An entry of `destinations`. */
-interface PolicyEntry {
-  /** The first entry has the number 1. */
-  readonly number: number;
-  readonly match: string;
-}
-
-/** The policy that applies to a destination, key by key. */
-export interface PolicyInForce {
-  readonly entry: PolicyEntry | null;
-  readonly keys: readonly {
-    readonly key: string;
-    readonly value: string | number | boolean | readonly string[];
-    readonly text: string;
-    readonly entry: PolicyEntry | null;
-  }[];
-}
-
-const entrySchema = z.object({
-  number: z.int().meta({ description: 'Place in `destinations`, from 1' }),
-  match: z.string(),
-});
-
-export const policySchema: z.ZodType<PolicyInForce> = z
-  .object({
-    entry: entrySchema.nullable().meta({ description: 'The first entry that matches; null: none does' }),
-    keys: z.array(
-      z.object({
-        key: z.string().meta({ example: 'maxMessages' }),
-        value: z
-          .union([z.string(), z.number(), z.boolean(), z.array(z.string())])
-          .meta({ description: 'Times in milliseconds, sizes in bytes' }),
-        text: z.string().meta({ description: 'The value for people' }),
-        entry: entrySchema.nullable().meta({ description: 'The entry that sets the value; null: it is the default' }),
-      }),
-    ),
-  })
-  .meta({ id: 'Policy', description: 'The policy in force on this node' });
 
 /** The rule that applies if no entry matches. */
 export const defaultRule: DestinationRule = { match: '>', ...defaultPolicyValues };

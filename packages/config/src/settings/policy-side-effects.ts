@@ -1,10 +1,10 @@
+import type { SideEffect } from '@lockstep/api';
 import { parsePolicyPattern, policyKeyNames } from '@lockstep/core';
 import type { PolicyKeyName } from '@lockstep/core';
 import { appliesToHost, hostOf, isForwardQueue, plainName, prefixOf } from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
 import type { DestinationRule } from '@lockstep/node';
 
-import type { SideEffect } from './answers.ts';
 import type { SettingsEntry } from './differences.ts';
 import { defaultRule, formatWithUnit, isListed } from './policy-in-force.ts';
 import { idOfEntry } from './probes.ts';

@@ -1,8 +1,8 @@
 // What the side effects of policies and permissions have in common.
+import type { SideEffect } from '@lockstep/api';
 import { escapeControls } from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
 
-import type { SideEffect } from './answers.ts';
 import type { PatternEntry } from './probes.ts';
 
 const namedMax = 10;

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 
-import type { FiguresEvent, FiguresSample } from '@lockstep/admin/types';
+import type { FiguresEvent, FiguresSample, Page } from '@lockstep/admin/types';
 
 import { figures } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
@@ -71,14 +71,12 @@ function BrokerFigures({ now }: { readonly now: FiguresEvent }): JSX.Element {
   );
 }
 
-type QueueList = { readonly items: readonly ListedQueue[] };
-
 /** The fastest growing and the deepest queues, because a deep queue that does not grow can be a problem, too. */
 function BusyQueues(): JSX.Element {
   const path = `api/v1/${hasHosts() ? 'hosts/' : ''}queues`;
-  const { value, error } = useResource<QueueList>(`${path}?limit=10&sort=-growth`);
+  const { value, error } = useResource<Page<ListedQueue>>(`${path}?limit=10&sort=-growth`);
   const growing = error === null ? (value?.items ?? []) : [];
-  const deepest = useResource<QueueList>(`${path}?limit=100&sort=-work`);
+  const deepest = useResource<Page<ListedQueue>>(`${path}?limit=100&sort=-work`);
   return (
     <section>
       <h2>

@@ -1,3 +1,4 @@
+import type { XaBranchView } from '@lockstep/api';
 import { isDecidedByOperator, isUndecided, withoutRoute } from '@lockstep/core';
 import type { BranchView, Replica } from '@lockstep/core';
 import { withoutTemporarySecrets } from '@lockstep/kernel';
@@ -6,7 +7,7 @@ import type { Clock } from '@lockstep/kernel';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { catchUpWithMaster } from './catch-up.ts';
 import type { QueueWork } from './queue-work.ts';
-import type { BranchDecision, BranchOutcome, XaBranchView } from './types.ts';
+import type { BranchDecision, BranchOutcome } from './types.ts';
 
 export interface BranchServicePorts {
   readonly clock: Clock;

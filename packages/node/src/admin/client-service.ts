@@ -1,3 +1,4 @@
+import type { ConnectionActivity, ConnectionView, Page, SubscriptionView, TopicView } from '@lockstep/api';
 import type { SubscriptionDetails } from '@lockstep/core';
 import { defaultHost, hostOf, isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
@@ -6,9 +7,9 @@ import type { AskingNode, ClientListRequest } from '../requests/node-requests.ts
 import type { NodeAnswers } from '../requests/request-router.ts';
 import type { TopicRates } from '../watch/traffic.ts';
 import { PageMaker, withCost } from './paging.ts';
-import type { ListQuery, LocalListQuery, Page, Pager, RowDescription, RowSource } from './paging.ts';
+import type { ListQuery, LocalListQuery, Pager, RowDescription, RowSource } from './paging.ts';
 import { withRates } from './topic-rates.ts';
-import type { CloseRequest, ConnectionActivity, ConnectionView, SubscriptionView, TopicView } from './types.ts';
+import type { CloseRequest } from './types.ts';
 
 /** A page that combines the answers of all nodes. */
 export interface NodePageAnswers<Item> {

@@ -1,10 +1,11 @@
+import type { ClockView } from '@lockstep/api';
 import type { Broker, Replica } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { NodeAnswers } from '../requests/request-router.ts';
 import { formatQuantity, formatDuration } from '../explain/wording.ts';
-import type { ClockOutcome, ClockRequest, ClockView } from './types.ts';
+import type { ClockOutcome, ClockRequest } from './types.ts';
 
 export interface ClockServicePorts {
   readonly node: NodeId;

@@ -1,3 +1,4 @@
+import type { AccessChange } from '@lockstep/api';
 import type { Access, LossForecast } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 
@@ -6,24 +7,7 @@ import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { LinkSettings } from '../links/link-settings.ts';
 
 /** What a change of the settings does to some clients, links or monitoring tools. */
-export interface AccessEffect {
-  /**
-   * - `disconnected`: open connections get an ERROR.
-   * - `link`: the connection of a link ends.
-   * - `filter`: a link stops topics, so other brokers may destroy messages that wait for it.
-   * - `refused`, `redirected`: the next CONNECT is refused, or leads to another virtual host.
-   * - `monitor`: a tool that reads metrics gets less.
-   * - `full`: the virtual host in `sentHost` is at a new limit.
-   */
-  readonly kind: 'disconnected' | 'link' | 'filter' | 'refused' | 'redirected' | 'monitor' | 'full';
-  readonly user: string | null;
-  /** The header `host` of CONNECT; null: it is absent, or does not matter. */
-  readonly sentHost: string | null;
-  readonly link: string | null;
-  /** For `disconnected`, the number of connections; otherwise 1. */
-  readonly count: number;
-  readonly reason: string;
-}
+export type AccessEffect = Omit<AccessChange, 'text'>;
 
 /** The effects of proposed settings at one node, or at all. */
 export interface NodeEffects {

@@ -1,3 +1,4 @@
+import type { Page } from '@lockstep/api';
 import { hostOf, partitionPoint, plainName, runInTurns, sortInSteps, withoutTemporarySecrets } from '@lockstep/kernel';
 import type { Clock, Steps, Timer } from '@lockstep/kernel';
 
@@ -27,14 +28,6 @@ export interface ListQuery {
 export interface LocalListQuery extends ListQuery {
   /** Selects the rows that count as matched, but are on no page. `value` is the value by which the row is sorted. */
   readonly omits?: (key: string, value: string | number) => boolean;
-}
-
-export interface Page<Row> {
-  readonly items: readonly Row[];
-  /** Number of rows on all pages that match the search. */
-  readonly matched: number;
-  /** `ListQuery.after` for the next page; null if this is the last one. */
-  readonly next: string | null;
 }
 
 /** How to identify and search a row. */

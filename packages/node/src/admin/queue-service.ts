@@ -1,3 +1,4 @@
+import type { MessagesPage, MessageView, Page } from '@lockstep/api';
 import { countLeft, destroyingReasons, readMessage, splitDeadLetterReason } from '@lockstep/core';
 import type {
   BrowsedMessage,
@@ -21,7 +22,7 @@ import { declined } from '../requests/request-router.ts';
 import type { Declined } from '../requests/request-router.ts';
 import { refuseGreaterLoss } from './confirmed-loss.ts';
 import { withCost } from './paging.ts';
-import type { ListQuery, LocalListQuery, Page, Pager, RowSource } from './paging.ts';
+import type { ListQuery, LocalListQuery, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
 import type { QueueWorkPorts } from './queue-work.ts';
 import { StreamReadings } from './stream-readings.ts';
@@ -32,8 +33,6 @@ import type {
   QueueAdminRequest,
   QueueAdminResult,
   QueueAdminStep,
-  MessagesPage,
-  MessageView,
   PageQuery,
   QueueAdminView,
 } from './types.ts';

@@ -1,3 +1,4 @@
+import type { ScheduleView } from '@lockstep/api';
 import { endlessRepeat, inspectCommand, readMessage } from '@lockstep/core';
 import type { Mastership, Replica, StoredSchedule } from '@lockstep/core';
 import { defaultHost, hostOption, scheduleQueue } from '@lockstep/kernel';
@@ -6,27 +7,6 @@ import type { Clock } from '@lockstep/kernel';
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ScheduleOutcome } from './types.ts';
-
-/** A schedule, as an item of `GET /api/v1/jobs`. */
-export interface ScheduleView {
-  readonly id: string;
-  /** Empty: it has none. */
-  readonly name: string;
-  readonly destination: string;
-  /**
-   * The next time at which it is sent, by the broker's time in milliseconds since the epoch; null while it is being
-   * sent.
-   */
-  readonly nextMs: number | null;
-  /** Like the `AMQ_SCHEDULED_` headers of its SEND. */
-  readonly delayMs: number;
-  readonly periodMs: number;
-  /** Null: it repeats without end. */
-  readonly repeat: number | null;
-  readonly cron: string;
-  /** The time zone of `cron`; empty without one. */
-  readonly timeZone: string;
-}
 
 export interface ScheduleServicePorts {
   readonly clock: Clock;

@@ -1,15 +1,5 @@
+import type { SettingsLoss } from '@lockstep/api';
 import type { LossForecast } from '@lockstep/core';
-
-/**
- * The stored messages that a change of the settings removes at once. A preview returns it, and the confirmed change
- * carries it as its limit.
- */
-export interface SettingsLoss {
-  readonly destroyed: number;
-  readonly deadLettered: number;
-  /** The queues that lose them; absent: any, because the preview does not list all. */
-  readonly queues?: readonly string[] | undefined;
-}
 
 export function lossOf({ destroyed, deadLettered, losses, count }: LossForecast): SettingsLoss {
   const certain = losses.filter(({ isConditional }) => !isConditional);

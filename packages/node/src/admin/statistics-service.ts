@@ -1,3 +1,4 @@
+import type { TopicView } from '@lockstep/api';
 import { addFigures, DestinationPattern, figuresOfQueue, hasWildcard, emptyFigures, storeUsage } from '@lockstep/core';
 import type { DestinationFigures, NamedFigures, QueueStatus, SpaceUsage, StatisticsSource } from '@lockstep/core';
 import { allQueues, defaultHost, inHost, isNamedTopic, runInTurns } from '@lockstep/kernel';
@@ -7,7 +8,6 @@ import type { DiskUsage } from '@lockstep/raft-log';
 import type { ClientService } from './client-service.ts';
 import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
-import type { TopicView } from './types.ts';
 
 export interface StatisticsServicePorts {
   readonly clock: Clock;

@@ -1,8 +1,8 @@
+import type { TopicView } from '@lockstep/api';
 import { DestinationIndex, splitComposite } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 
 import type { TopicRates } from '../watch/traffic.ts';
-import type { TopicView } from './types.ts';
 
 /** The cost of a topic in the units of `Steps`. */
 const topicCost = 8;

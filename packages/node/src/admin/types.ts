@@ -1,11 +1,8 @@
-import type { ClientProtocol, DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@lockstep/core';
-import type { NodeId } from '@lockstep/kernel';
-import type { MapMessageEntry } from '@lockstep/openwire-server';
+import type { ClockDone, QueueAdminDone, QueueView, SettingsLoss } from '@lockstep/api';
+import type { SettingsRevision } from '@lockstep/core';
 
 import type { DestinationRule } from '../settings/destination-policies.ts';
-import type { SettingsLoss } from './settings-loss.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
-import type { ConnectionRates } from '../watch/session-traffic.ts';
 import type { OperatorAction } from '@lockstep/core';
 
 /** The loss that an operator has seen in a preview (`QueueContents`), and has accepted. */
@@ -66,60 +63,15 @@ export interface QueueAdminRefusal {
   readonly messages: number;
 }
 
-export type QueueAdminResult =
-  /** `warning`: the request names a queue that the master did not know, it has left messages, or the count may be too low. */
-  | {
-      readonly done: true;
-      readonly messages: number;
-      readonly warning?: string;
-      /** After a deletion: the queue still exists, and goes on collecting the messages of its topics. */
-      readonly remains?: true;
-    }
-  | QueueAdminRefusal;
+export type QueueAdminResult = QueueAdminDone | QueueAdminRefusal;
+
+/** A queue without its policy, which the admin server adds. */
+export type QueueAdminView = Omit<QueueView, 'policy'>;
 
 export interface ContentsQuery {
   readonly queue: string;
   /** Null: the present position of the log. */
   readonly through: number | null;
-}
-
-/** The response to `GET /api/v1/queues/{name}`. */
-export interface QueueAdminView extends QueueStatus {
-  /** Messages that no consumer holds. */
-  readonly ready: number;
-  /** The node that reports this view. */
-  readonly by: NodeId;
-  /** Whether the view comes from the master, which has confirmed that it still leads. Other nodes know no consumers. */
-  readonly confirmed: boolean;
-}
-
-/** A message in its queue, as in `GET /api/v1/queues/{name}/messages`. */
-export interface MessageView {
-  readonly id: string;
-  /**
-   * `ready`: no consumer holds it. `held`: a consumer holds it. `settling`: its settlement is being committed.
-   * `set-aside`: its record could not be read.
-   */
-  readonly state: HolderDetails['state'];
-  /** When a delayed message is due. Absent: it is due. */
-  readonly dueMs?: number;
-  /** The headers with which it would be delivered. Of repeated headers only the first one counts. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly deadLetter: (DeadLetter & { readonly error?: string | undefined }) | null;
-  readonly bodyBytes: number;
-  /** The requested part of the body: text if it is UTF-8, otherwise base64. */
-  readonly body?: string;
-  readonly bodyBase64?: string;
-  /** For a JMS map message whose whole content fits into the requested bytes. */
-  readonly mapEntries?: readonly MapMessageEntry[];
-  readonly truncated: boolean;
-}
-
-export interface MessagesPage {
-  readonly queue: string;
-  readonly messages: readonly MessageView[];
-  /** `from` of the next page; null if there is none now. */
-  readonly next: number | null;
 }
 
 export interface PageQuery {
@@ -161,66 +113,6 @@ export interface UnknownQueue {
   readonly nearest: string | null;
 }
 
-/** What a connection does. A node of an earlier version reports none of this. */
-export interface ConnectionActivity extends Partial<ClientProtocol>, Partial<ConnectionRates> {
-  /** The `client-id` of its CONNECT; absent: none. */
-  readonly clientId?: string;
-  /** Time since the client connected. */
-  readonly ageMs?: number;
-}
-
-/** A client's connection to a node. */
-export interface ConnectionView extends ConnectionActivity {
-  /** The session id from CONNECTED. */
-  readonly id: string;
-  readonly node: NodeId;
-  /** Address of the client, `host:port`. */
-  readonly client: string;
-  readonly user: string | null;
-  /** Its virtual host; absent: the default one. */
-  readonly host?: string;
-  /** The first `groupsMax` groups of the user. A node of an earlier version reports none. */
-  readonly groups?: readonly string[];
-  /** Number of further groups; absent: none. */
-  readonly moreGroups?: number;
-  readonly subscriptions: number;
-  /** Messages delivered to the client and not settled. */
-  readonly unsettled: number;
-  /** Bytes written for the client and not received by it. */
-  readonly unsentBytes: number;
-}
-
-/** A subscription of a client. */
-export interface SubscriptionView {
-  readonly destination: string;
-  /** Id of the session. */
-  readonly connection: string;
-  /** The session's number of the subscription. */
-  readonly subscription: number;
-  readonly node: NodeId;
-  readonly client: string;
-  readonly unsettled: number;
-  /** For the reader of a stream: where it continues. `waitingMessages` is its lag. */
-  readonly offset?: number;
-  /** Only for topics: messages beyond the prefetch limit, and messages dropped because too many waited. */
-  readonly waitingMessages: number;
-  readonly waitingBytes: number;
-  readonly droppedMessages: number;
-}
-
-export interface TopicView {
-  /** Messages per second from and to clients, over the last five seconds. Absent in the lists of single nodes. */
-  readonly inPerSecond?: number;
-  readonly outPerSecond?: number;
-  readonly name: string;
-  readonly consumers: number;
-  /** The queues and durable subscriptions that collect its messages; absent: none. */
-  readonly queues?: number;
-  readonly waitingMessages: number;
-  readonly waitingBytes: number;
-  readonly droppedMessages: number;
-}
-
 /** Closes a connection, if the node has it. */
 export interface CloseRequest {
   /** Id of the session. */
@@ -252,28 +144,13 @@ export interface BackupPage {
   readonly failed?: string;
 }
 
-/** An item of `GET /api/v1/clocks`. */
-export interface ClockView {
-  readonly node: NodeId;
-  /** Whether the node is the master, whose time is the broker's. The other nodes follow it. */
-  readonly isMaster: boolean;
-  /**
-   * The wall clock of the node's machine and the broker's time as the node knows it, in milliseconds since the epoch.
-   */
-  readonly clockMs: number;
-  readonly brokerMs: number;
-  /** The version of the time zone data of the node's Node.js, such as `2025c`. Absent in the answers of older nodes. */
-  readonly timeZoneData?: string;
-}
-
 export interface ClockRequest {
   /** Set the time even if messages expire because of it. */
   readonly force: boolean;
 }
 
 export type ClockOutcome =
-  /** Milliseconds by which the broker's time has moved forwards; negative: backwards. */
-  | { readonly done: true; readonly byMs: number }
+  | ClockDone
   | { readonly done: false; readonly why: 'refused' | 'busy' | 'no-leader'; readonly reason: string };
 
 /** Complete lines of an export. */
@@ -308,19 +185,6 @@ export type ImportOutcome =
 export type ScheduleOutcome =
   | { readonly done: true }
   | { readonly done: false; readonly why: 'not-found' | 'busy' | 'no-leader'; readonly reason: string };
-
-/** An unfinished XA branch, as an item of `GET /api/v1/xa`. */
-export interface XaBranchView {
-  readonly id: string;
-  readonly xid: string;
-  readonly user: string | null;
-  readonly clientId: string | null;
-  /** The last two: an operator has decided it, and its manager has not learnt that yet. */
-  readonly state: 'prepared' | 'revived' | 'committed' | 'rolled-back';
-  readonly preparedMs: number;
-  readonly received: readonly { readonly destination: string; readonly messages: number }[];
-  readonly sent: XaBranchView['received'];
-}
 
 export interface BranchDecision {
   readonly id: string;

@@ -1,7 +1,7 @@
+import type { MembersAnswer } from '@lockstep/api';
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus, MembersView } from '@lockstep/raft-log';
 
-import type { MembersAnswer } from '../status/status-types.ts';
 import type { Alarm, AlarmCondition } from './types.ts';
 
 /**

@@ -1,3 +1,4 @@
+import type { LinkView } from '@lockstep/api';
 import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
 import { faultTexts } from '@lockstep/federation';
 import type { EndedSubscriptions, LinkRefusal, OversizedMessages } from '@lockstep/federation';
@@ -7,7 +8,6 @@ import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
 import { describeRefusal, describeReplaced } from '../links/link-views.ts';
-import type { LinkView } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** A link may be down this long without an alarm, which covers a fail-over of the other broker. */

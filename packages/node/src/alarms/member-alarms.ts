@@ -1,7 +1,7 @@
+import type { MasterWait } from '@lockstep/api';
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus, RemovedEntries } from '@lockstep/raft-log';
 
-import type { MasterWait } from '../explain/types.ts';
 import { formatQuantity, formatList, formatDuration } from '../explain/wording.ts';
 import { reachableVoters } from '../status/node-status.ts';
 import { distrustRemedy } from './connection-alarms.ts';

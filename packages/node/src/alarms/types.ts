@@ -4,7 +4,7 @@
 //   AlarmCondition   is a problem that a check finds now.
 //   Alarm            is a condition that has lasted for its `afterMs`, until it is no longer found (`AlarmRegistry`).
 //   AlarmChange      announces the start or the end of an alarm.
-import type { NodeId } from '@lockstep/kernel';
+import type { AlarmView } from '@lockstep/api';
 
 /** The kind of a problem. Codes are stable, and programs must accept unknown ones. The manual explains each of them. */
 export type AlarmCode =
@@ -70,44 +70,23 @@ export type AlarmCode =
   | 'users-missing'
   | 'users-differ';
 
-/** What a queue holds. */
-export interface QueueSize {
-  /** Canonical, such as `/queue@shop/orders`. */
-  readonly name: string;
-  readonly messages: number;
-  readonly bytes: number;
-}
+/** What a queue holds. Its name is canonical, such as `/queue@shop/orders`. */
+export type QueueSize = NonNullable<AlarmView['queues']>[number];
 
 /**
  * A problem that a check finds now. `code` and `about` identify it from one run of the check to the next, while its texts
  * may change. For example, `queue-full` about `/queue/a` and `queue-full` about `/queue/b` are two alarms.
  */
-export interface AlarmCondition {
-  readonly code: AlarmCode;
-  /** `critical` means that clients are refused or must wait, or that messages are at risk. */
-  readonly severity: 'warning' | 'critical';
-  /** The member, queue, link or virtual host concerned; null: the node itself. */
-  readonly about: string | null;
-  /** The problem, as a sentence for operators. */
-  readonly reason: string;
-  /** What an operator can do about it. */
-  readonly remedy: string;
-  /** The id of the client connection that causes it. */
-  readonly connection?: string;
-  /** The largest queues of all virtual hosts, for an alarm about space. The `reason` of an `Alarm` ends with them. */
-  readonly queues?: readonly QueueSize[];
+export interface AlarmCondition extends Omit<Alarm, 'node' | 'sinceMs'> {
   /** The alarm is raised only after the problem has lasted this long; absent: at once. */
   readonly afterMs?: number;
   /** The problem has already been logged by the component that detected it. */
   readonly isLogged?: true;
 }
 
-/** A raised alarm: an item of `GET /api/v1/alarms`. */
-export interface Alarm extends Omit<AlarmCondition, 'afterMs' | 'isLogged'> {
-  /** The node that raised the alarm. */
-  readonly node: NodeId;
-  /** Wall clock of that node, milliseconds since the epoch. */
-  readonly sinceMs: number;
+/** A raised alarm: an item of `GET /api/v1/alarms`. Its `reason` ends with its `queues`. */
+export interface Alarm extends AlarmView {
+  readonly code: AlarmCode;
 }
 
 /**

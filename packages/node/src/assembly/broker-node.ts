@@ -1,3 +1,4 @@
+import type { MembersAnswer, NodeRole, NodeStatus } from '@lockstep/api';
 import type { AdvisoryEvent, BlockedProducers, Broker, QueueStatus } from '@lockstep/core';
 import { assert, InputScheduler } from '@lockstep/kernel';
 import type { Address, NodeId } from '@lockstep/kernel';
@@ -18,7 +19,7 @@ import { BrokerRunner } from '../runner/broker-runner.ts';
 import type { SpoolFiles } from '../runner/spool-files.ts';
 import { AppliedSettings } from '../settings/applied-settings.ts';
 import { membersAnswer, nodeStatus, readiness } from '../status/node-status.ts';
-import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from '../status/status-types.ts';
+import type { Readiness } from '../status/status-types.ts';
 import { withDetails } from '../watch/node-details.ts';
 import { TopicDrops } from '../watch/topic-drops.ts';
 import { createNodeBroker, memoryOptionsOf } from './create-node-broker.ts';

@@ -1,3 +1,4 @@
+import type { NodeStatus } from '@lockstep/api';
 import type { AccessControl, Broker } from '@lockstep/core';
 import type { Connection, NodeId } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
@@ -8,7 +9,7 @@ import type { AppliedSettings } from '../settings/applied-settings.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
-import type { NodeStatus, Readiness } from '../status/status-types.ts';
+import type { Readiness } from '../status/status-types.ts';
 import type { TopicDrops } from '../watch/topic-drops.ts';
 import type { HostLimits } from '../limits/host-limits.ts';
 import type { VoterDisks } from '../master/voter-disks.ts';

@@ -1,12 +1,11 @@
+import type { MasterWait, NodeRole } from '@lockstep/api';
 import type { Clock, NodeId } from '@lockstep/kernel';
 import type { LeadershipState, ReplicatedLog, ReplicatedLogStatus } from '@lockstep/raft-log';
 
 import type { ClientServer } from '../clients/client-server.ts';
-import type { MasterWait } from '../explain/types.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
 import { SiteRole } from '../standby/site-role.ts';
 import { nodeRole, ownMemberRole, siteRoleOf } from '../status/node-status.ts';
-import type { NodeRole } from '../status/status-types.ts';
 
 type RoleObserver = (role: NodeRole, master: NodeId | null) => void;
 

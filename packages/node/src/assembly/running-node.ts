@@ -1,3 +1,4 @@
+import type { MembersAnswer, NodeRole, NodeStatus, TopicDropView } from '@lockstep/api';
 import type { Address, NodeId } from '@lockstep/kernel';
 import type { AdvisoryEvent, MessageTotals, QueueStatus } from '@lockstep/core';
 import type { MemberChangeResult, ReplicatedLogStatus, TakeoverRequest, TakeoverResult } from '@lockstep/raft-log';
@@ -21,10 +22,10 @@ import type { MembersChange } from '../members/member-request.ts';
 import type { ListenerKind } from './node-options.ts';
 import type { OperatorPublisher } from '../publish/operator-publisher.ts';
 import type { NodeAnswers } from '../requests/request-router.ts';
-import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from '../status/status-types.ts';
+import type { Readiness } from '../status/status-types.ts';
 import type { EventFeed } from '../watch/event-feed.ts';
 import type { BrokerHistory } from '../history/broker-history.ts';
-import type { TopicDrops, TopicDropView } from '../watch/topic-drops.ts';
+import type { TopicDrops } from '../watch/topic-drops.ts';
 import type { TrafficCounts, TrafficTimes } from '../watch/traffic.ts';
 import type { HostLimits } from '../limits/host-limits.ts';
 import type { BranchService } from '../admin/branch-service.ts';

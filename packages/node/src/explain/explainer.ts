@@ -1,3 +1,4 @@
+import type { MasterWait, TopicDropView } from '@lockstep/api';
 import { DestinationPattern, hasWildcard, policyDestinationOf, retainsMessages, splitComposite } from '@lockstep/core';
 import type {
   DestinationPolicy,
@@ -16,7 +17,6 @@ import { countBacklog } from '../history/backlog-growth.ts';
 import type { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
-import type { TopicDropView } from '../watch/topic-drops.ts';
 import { destroyedReasons } from './account-reasons.ts';
 import {
   deadLetterReasons,
@@ -56,14 +56,7 @@ import {
   summarizeTopic,
 } from './topic-reasons.ts';
 import type { WhenSlow } from './topic-reasons.ts';
-import type {
-  Explanation,
-  MasterWait,
-  NodeSubscription,
-  NodeClientsView,
-  Reason,
-  SubscriptionsInput,
-} from './types.ts';
+import type { Explanation, NodeSubscription, NodeClientsView, Reason, SubscriptionsInput } from './types.ts';
 import { formatCommand } from './wording.ts';
 
 export interface ExplainerPorts {

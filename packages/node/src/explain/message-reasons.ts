@@ -1,10 +1,11 @@
+import type { MessageTrace } from '@lockstep/api';
 import type { BoundMessageDetails, DispatchDetails, HolderDetails, MessageDetails } from '@lockstep/core';
 
 import { formatHeldMessages, describeConsumer, formatClient } from './consumer-text.ts';
 import { messageDelay } from './delay-reasons.ts';
 import type { DepartedMessage, ExplainInput } from './explain-input.ts';
 import { retryObstacleText } from './retry-obstacles.ts';
-import type { Reason, MessageTrace } from './types.ts';
+import type { Reason } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatQuantity } from './wording.ts';
 import { readMessage, readMessageOrigin, splitDeadLetterReason } from '@lockstep/core';
 import type { SchedulePorts } from './delay-reasons.ts';

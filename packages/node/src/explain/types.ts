@@ -1,7 +1,6 @@
-import type { MessageOrigin, QueueAccount, Replica } from '@lockstep/core';
+import type { ExplanationView, MasterWait, ReasonView, TopicDropView } from '@lockstep/api';
+import type { Replica } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
-
-import type { TopicDropView } from '../watch/topic-drops.ts';
 
 /**
  * Why messages move or do not, for programs. `docs/reference/reason-codes.md` explains each code. New codes may be
@@ -76,46 +75,14 @@ export type ReasonCode = (typeof reasonCodes)[number];
  * One reason. `text` tells operators the problem and the remedy. All other fields are data that belong to the code:
  * times in milliseconds, sizes in bytes.
  */
-export interface Reason {
+export interface Reason extends ReasonView {
   readonly code: ReasonCode;
-  readonly text: string;
-  readonly [detail: string]: unknown;
-}
-
-/** Where a message is, and by which path it got there. */
-export interface MessageTrace extends MessageOrigin {
-  readonly destination: string;
 }
 
 /** The response to `GET /api/v1/explain`. */
-export interface Explanation {
-  /** The subject as it was understood: `/queue/NAME`, `/topic/NAME` or a message id. */
-  readonly subject: string;
-  readonly kind: 'queue' | 'topic' | 'message';
-  /** The node that reports this view. */
-  readonly by: NodeId;
-  /** Whether the view comes from the master, which has confirmed that it still leads. Otherwise much is unknown. */
-  readonly confirmed: boolean;
-  /** The state in one line, for operators. */
-  readonly summary: string;
-  /** Present for a queue that is known. */
-  readonly account?: QueueAccount;
-  /** Present if the message exists and can be read. */
-  readonly trace?: MessageTrace;
-  /** At least one reason; the most important one comes first. */
+export interface Explanation extends ExplanationView {
+  /** At least one. */
   readonly reasons: readonly Reason[];
-}
-
-/** Clients of a node wait because it has no connection to a master. */
-export interface MasterWait {
-  /** Number of client connections. */
-  readonly clients: number;
-  readonly forMs: number;
-  /**
-   * Time until the clients are disconnected (`cluster.masterWait`). Null: they have been disconnected, and new ones are
-   * not kept.
-   */
-  readonly closedInMs: number | null;
 }
 
 /** A subscription of a node's client, reported to the master. */

@@ -1,3 +1,4 @@
+import type { FiguresSample, QueueSample } from '@lockstep/api';
 import type { QueueCounters, QueueFeed, QueueStatus } from '@lockstep/core';
 import { hostOf, runInTurns } from '@lockstep/kernel';
 import type { Clock, Disk, Steps, Timer } from '@lockstep/kernel';
@@ -7,23 +8,8 @@ import type { FiguresEvent } from '../watch/events.ts';
 import { countBacklog, findGrowth, growthSpanMs } from './backlog-growth.ts';
 import type { BacklogGrowth } from './backlog-growth.ts';
 import { SampleStore } from './sample-store.ts';
-import type { StoredSample } from './sample-store.ts';
 import { decodeSample, delayedKeyOf, encodeRows, encodeSample, keyOf, noFigures, unconsumedKeyOf } from './sample.ts';
 import type { QueueFigures, Sample } from './sample.ts';
-
-/** The whole broker during the `spanMs` before `atMs`. Rates are averages. */
-export interface FiguresSample extends Pick<
-  FiguresEvent,
-  'atMs' | 'messages' | 'receivedPerSecond' | 'deliveredPerSecond'
-> {
-  readonly spanMs: number;
-}
-
-/** A queue during the `spanMs` before `atMs`. Samples of older masters count all of `outPerSecond` as consumed. */
-export interface QueueSample extends StoredSample {
-  readonly consumedPerSecond: number;
-  readonly destroyedPerSecond: number;
-}
 
 /** What the recent samples say about a queue. */
 export interface QueueTrend {

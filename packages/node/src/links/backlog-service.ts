@@ -1,3 +1,4 @@
+import type { RemoteBacklogView } from '@lockstep/api';
 import { readMessage } from '@lockstep/core';
 import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
 import type { EndedSubscriptions, OversizedMessages } from '@lockstep/federation';
@@ -7,7 +8,7 @@ import { countBacklogs } from './backlog-counts.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { LinkedNode } from './link-listener.ts';
 import { noForwardQueues } from './link-views.ts';
-import type { DiscardOutcome, HandOverOutcome, RemoteBacklogView } from './link-views.ts';
+import type { DiscardOutcome, HandOverOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 import type { LogPosition } from '@lockstep/kernel';
 

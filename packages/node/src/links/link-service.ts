@@ -1,3 +1,4 @@
+import type { LinkView } from '@lockstep/api';
 import { featureLevels } from '@lockstep/core';
 import { isIncomingLink } from '@lockstep/federation';
 import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
@@ -8,7 +9,7 @@ import type { LinkedNode } from './link-listener.ts';
 import { describeObstacle } from './link-obstacle.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
-import type { LinkCommandRequest, LinkOutcome, LinkView } from './link-views.ts';
+import type { LinkCommandRequest, LinkOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };

@@ -1,48 +1,16 @@
+import type { HandOverDone, LinkDone } from '@lockstep/api';
 import { DestinationPattern } from '@lockstep/core';
 import type { RemoteBacklog } from '@lockstep/core';
-import type { DrainedQueue, FurtherLink, LinkDetails, LinkRefusal } from '@lockstep/federation';
+import type { LinkRefusal } from '@lockstep/federation';
 import { forwardQueueName, plainName } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 
-/** A link between this broker and another one, as operators see it. */
-export interface LinkView extends LinkDetails {
-  /**
-   * `here`: this broker's configuration has the link. `there`: the other broker opens it. `nowhere`: it was removed
-   * from this broker's configuration, but the log still knows it, for example because messages are bound to it.
-   */
-  readonly configured: 'here' | 'there' | 'nowhere';
-  /** The URI that this broker connects to, without login and passcode; null: the other broker connects. */
-  readonly uri: string | null;
-  /** Messages pass in both directions. */
-  readonly duplex: boolean | null;
-  /** The virtual host that it serves here; absent: the default one, or it is not known. */
-  readonly localHost?: string;
-  /** Set if other brokers behind this link have links between them. It is not known whether those links are up. */
-  readonly further?: readonly FurtherLink[];
-  /** Set if the link drains queues of the other broker. */
-  readonly drained?: readonly DrainedQueue[];
-  /** Set if a link to another product leaves messages where they are. */
-  readonly obstacles?: readonly { readonly destination: string; readonly reason: string; readonly remedy: string }[];
-}
-
 export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
 
 export type LinkOutcome =
-  /** `warning`: the pause does not last. */
-  | { readonly done: true; readonly warning?: string }
+  | LinkDone
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader' | 'unknown'; readonly reason: string };
-
-/** What this broker keeps for another one that can't be reached. `messages` includes those that are bound to links. */
-export interface RemoteBacklogView extends RemoteBacklog {
-  /**
-   * Messages of queues that are in transfer to the broker, or whose only consumers were there. They stay when the
-   * backlog is discarded. Absent: none.
-   */
-  readonly queueMessages?: number;
-  /** When the oldest of the messages was sent, in milliseconds since the epoch; null: there are none. */
-  readonly sinceMs: number | null;
-}
 
 /** The master proposes the entry `beginForwardQueues` when its first link opens. */
 export const noForwardQueues = 'this broker has no links, or is still starting them: try again';
@@ -83,5 +51,4 @@ export type DiscardOutcome =
   | { readonly done: true; readonly messages: number }
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'outdated' | 'no-leader'; readonly reason: string };
 
-/** `topics`: the number of topics and patterns whose kept messages are on their way. */
-export type HandOverOutcome = { readonly done: true; readonly topics: number } | Extract<LinkOutcome, { done: false }>;
+export type HandOverOutcome = HandOverDone | Extract<LinkOutcome, { done: false }>;

@@ -1,3 +1,4 @@
+import type { MasterWait } from '@lockstep/api';
 import type { MasterMessage, NodeMessage } from '@lockstep/core';
 import type { Connection, NodeId, Timer } from '@lockstep/kernel';
 import type { LeadershipState } from '@lockstep/raft-log';
@@ -8,7 +9,6 @@ import { readMasterMessage, writeHello, writeNodeMessage } from '../channel/mess
 import type { RunnerOptions } from '../runner/runner-options.ts';
 import { ChannelSilence } from './channel-silence.ts';
 import { LeaseWatch } from './lease-watch.ts';
-import type { MasterWait } from '../explain/types.ts';
 
 /**
  * Delay between attempts to reach a master that did not accept the channel because it is still being elected or has

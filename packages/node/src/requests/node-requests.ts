@@ -1,4 +1,15 @@
 import type {
+  ClockView,
+  ConnectionView,
+  LinkView,
+  MessagesPage,
+  Page,
+  RemoteBacklogView,
+  SubscriptionView,
+  TopicDropView,
+  TopicView,
+} from '@lockstep/api';
+import type {
   ComparisonQuery,
   LossForecast,
   QueueContents,
@@ -11,23 +22,15 @@ import type { NodeId } from '@lockstep/kernel';
 import type { DiskMeasurement, LogMemberStatus } from '@lockstep/raft-log';
 
 import type { NodeEffects } from '../admin/effect-types.ts';
-import type { ListQuery, Page } from '../admin/paging.ts';
+import type { ListQuery } from '../admin/paging.ts';
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
 import type { Departures, Explanation, MessageCopy, NodeClientsView } from '../explain/types.ts';
-import type {
-  DiscardOutcome,
-  HandOverOutcome,
-  LinkCommandRequest,
-  LinkOutcome,
-  LinkView,
-  RemoteBacklogView,
-} from '../links/link-views.ts';
+import type { DiscardOutcome, HandOverOutcome, LinkCommandRequest, LinkOutcome } from '../links/link-views.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
 import type { NodeDetails } from '../watch/node-details.ts';
-import type { TopicDropView } from '../watch/topic-drops.ts';
 import type { TopicRates } from '../watch/traffic.ts';
 import * as check from './request-checks.ts';
 import { fixedAt, RequestRouter, valueAt } from './request-router.ts';
@@ -70,7 +73,7 @@ export class NodeRequests extends RequestRouter {
     valueAt('measureQueue', check.isContentsQuery),
     check.isQueueContents,
   );
-  readonly browseQueue: MasterRequest<[admin.PageQuery], admin.MessagesPage> = this.toMaster(
+  readonly browseQueue: MasterRequest<[admin.PageQuery], MessagesPage> = this.toMaster(
     valueAt('care.page', check.isPageQuery),
     check.isMessagesPage,
   );
@@ -98,17 +101,17 @@ export class NodeRequests extends RequestRouter {
 
   // Clients
 
-  readonly listConnections: ClientListRequest<admin.ConnectionView> = this.toNode(
+  readonly listConnections: ClientListRequest<ConnectionView> = this.toNode(
     clientList('connections'),
     arrayOf(check.pageOf(check.isConnection)),
     clientsMs,
   );
-  readonly listSubscriptions: ClientListRequest<admin.SubscriptionView> = this.toNode(
+  readonly listSubscriptions: ClientListRequest<SubscriptionView> = this.toNode(
     clientList('subscriptions'),
     arrayOf(check.pageOf(check.isSubscription)),
     clientsMs,
   );
-  readonly listTopics: ClientListRequest<admin.TopicView> = this.toNode(
+  readonly listTopics: ClientListRequest<TopicView> = this.toNode(
     clientList('topics'),
     arrayOf(check.pageOf(check.isTopicView)),
     clientsMs,
@@ -275,7 +278,7 @@ export class NodeRequests extends RequestRouter {
 
   // Clocks, disks and users
 
-  readonly clocks: NodeRequest<[], readonly admin.ClockView[]> = this.toNode(
+  readonly clocks: NodeRequest<[], readonly ClockView[]> = this.toNode(
     fixedAt('clocks'),
     arrayOf(check.isClock),
   ).withStandby();

@@ -2,6 +2,21 @@
  * Checks of the arguments and replies in `NodeRequests`. In a reply, only the fields that this node computes with are
  * checked, and only the fields that all released versions send are required.
  */
+import type {
+  ClockView,
+  ConnectionView,
+  LinkView,
+  MasterTerm,
+  MasterWait,
+  MessagesPage,
+  MessageView,
+  Page,
+  RemoteBacklogView,
+  SettingsLoss,
+  SubscriptionView,
+  TopicDropView,
+  TopicView,
+} from '@lockstep/api';
 import { parseSelector, Selector } from '@lockstep/core';
 import type {
   ComparisonQuery,
@@ -33,8 +48,7 @@ import type { DiskMeasurement } from '@lockstep/raft-log';
 
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
-import type { ListQuery, Page } from '../admin/paging.ts';
-import type { SettingsLoss } from '../admin/settings-loss.ts';
+import type { ListQuery } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
@@ -43,26 +57,16 @@ import { parseDestination } from '../explain/subject.ts';
 import type {
   Departures,
   Explanation,
-  MasterWait,
   MessageCopy,
   NodeClientsView,
   NodeSubscription,
   Reason,
 } from '../explain/types.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
-import type {
-  DiscardOutcome,
-  HandOverOutcome,
-  LinkCommandRequest,
-  LinkOutcome,
-  LinkView,
-  RemoteBacklogView,
-} from '../links/link-views.ts';
-import type { MasterTerm } from '../status/status-types.ts';
+import type { DiscardOutcome, HandOverOutcome, LinkCommandRequest, LinkOutcome } from '../links/link-views.ts';
 import type { DestinationRate } from '../watch/destination-meters.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
 import type { NodeDetails } from '../watch/node-details.ts';
-import type { TopicDropView } from '../watch/topic-drops.ts';
 import type { TopicRates } from '../watch/traffic.ts';
 
 const isTexts = arrayOf(isText);
@@ -162,11 +166,9 @@ export const isPageQuery: JsonCheck<admin.PageQuery> = withFields({
   limit: isNumber,
   bodyBytes: isCount,
 });
-export const isMessagesPage: JsonCheck<admin.MessagesPage> = withFields({
+export const isMessagesPage: JsonCheck<MessagesPage> = withFields({
   queue: isText,
-  messages: arrayOf(
-    withSomeFields<admin.MessageView>({ id: isText, body: orAbsent(isText), bodyBase64: orAbsent(isText) }),
-  ),
+  messages: arrayOf(withSomeFields<MessageView>({ id: isText, body: orAbsent(isText), bodyBase64: orAbsent(isText) })),
   next: orNull(isCount),
 });
 export const isQueueStatus: JsonCheck<QueueStatus> = withSomeFields<QueueStatus>({
@@ -193,20 +195,20 @@ export const isBranchOutcome: JsonCheck<admin.BranchOutcome> = outcomeWith();
 const waitingFields = { waitingMessages: isNumber, waitingBytes: isNumber, droppedMessages: isNumber };
 const isRates = arrayOf(withFields<DestinationRate>({ destination: isText, perSecond: isNumber }));
 export const isTopicRates: JsonCheck<TopicRates> = withFields({ received: isRates, delivered: isRates });
-export const isConnection: JsonCheck<admin.ConnectionView> = withSomeFields<admin.ConnectionView>({
+export const isConnection: JsonCheck<ConnectionView> = withSomeFields<ConnectionView>({
   id: isText,
   client: isText,
   user: orNull(isText),
   groups: orAbsent(isTexts),
   sendsTo: orAbsent(isRates),
 });
-export const isSubscription: JsonCheck<admin.SubscriptionView> = withSomeFields<admin.SubscriptionView>({
+export const isSubscription: JsonCheck<SubscriptionView> = withSomeFields<SubscriptionView>({
   destination: isText,
   connection: isText,
   subscription: isNumber,
   client: isText,
 });
-export const isTopicView: JsonCheck<admin.TopicView> = withSomeFields<admin.TopicView>({
+export const isTopicView: JsonCheck<TopicView> = withSomeFields<TopicView>({
   name: isText,
   consumers: isNumber,
   ...waitingFields,
@@ -380,7 +382,7 @@ export const isDepartures: JsonCheck<Departures> = withFields({
 
 // Clocks, disks and users
 
-export const isClock: JsonCheck<admin.ClockView> = withFields<admin.ClockView>({
+export const isClock: JsonCheck<ClockView> = withFields<ClockView>({
   node: isNodeId,
   isMaster: isFlag,
   clockMs: isNumber,

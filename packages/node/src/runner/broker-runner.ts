@@ -1,3 +1,4 @@
+import type { MasterWait } from '@lockstep/api';
 import type {
   AdvisoryEvent,
   Broker,
@@ -15,7 +16,6 @@ import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead
 
 import { ClientSessions } from '../clients/client-sessions.ts';
 import { EffectDelivery } from './effect-delivery.ts';
-import type { MasterWait } from '../explain/types.ts';
 import { MasterService } from '../master/master-service.ts';
 import { MasterConnection } from '../master/master-connection.ts';
 import { MemoryPressure } from '../memory/memory-pressure.ts';

@@ -1,3 +1,13 @@
+import type {
+  ClusterMemberStatus,
+  JournalUsage,
+  MasterWait,
+  MembersAnswer,
+  MemberWithRole,
+  NodeRole,
+  NodeStatus,
+  ProducersStatus,
+} from '@lockstep/api';
 import type { BlockedProducers } from '@lockstep/core';
 import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
@@ -14,18 +24,8 @@ import type {
 } from '@lockstep/raft-log';
 
 import { formatQuantity, formatList, formatDuration } from '../explain/wording.ts';
-import type { MasterWait } from '../explain/types.ts';
 import type { BrokerNodeOptions, ListenerOptions, NodeAccess } from '../assembly/node-options.ts';
-import type {
-  MembersAnswer,
-  ClusterMemberStatus,
-  JournalUsage,
-  NodeRole,
-  NodeStatus,
-  MemberWithRole,
-  ProducersStatus,
-  Readiness,
-} from './status-types.ts';
+import type { Readiness } from './status-types.ts';
 
 export interface StatusInputs {
   readonly options: Pick<BrokerNodeOptions, 'broker' | 'node' | 'version'>;

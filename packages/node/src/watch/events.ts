@@ -1,7 +1,7 @@
+import type { ClusterMemberStatus, JournalUsage, NodeStatus } from '@lockstep/api';
 import type { MessageTotals } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 
-import type { ClusterMemberStatus, JournalUsage, NodeStatus } from '../status/status-types.ts';
 import type { TrafficCounts } from './traffic.ts';
 
 /** Counters of a node's own clients. */

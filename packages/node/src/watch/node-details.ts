@@ -1,6 +1,7 @@
+import type { MasterTerm, MembersAnswer } from '@lockstep/api';
 import type { NodeId } from '@lockstep/kernel';
 
-import type { MasterTerm, MembersAnswer, ProcessDetails } from '../status/status-types.ts';
+import type { ProcessDetails } from '../status/status-types.ts';
 
 /** A node's reply to the request `nodeDetails`. */
 export interface NodeDetails extends ProcessDetails {

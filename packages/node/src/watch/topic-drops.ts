@@ -1,20 +1,9 @@
+import type { TopicDropView } from '@lockstep/api';
 import type { LeaveReason, TopicDropCause, TopicDropListener } from '@lockstep/core';
 import { hostOf } from '@lockstep/kernel';
 import type { Clock, Logger } from '@lockstep/kernel';
 
 export type TopicDropReason = Extract<LeaveReason, 'displaced' | 'expired' | 'dropped'>;
-
-/** Messages of a topic that subscribers have missed for one cause. Each subscriber counts. */
-export interface TopicDropView {
-  readonly topic: string;
-  readonly reason: TopicDropReason;
-  readonly cause: TopicDropCause;
-  readonly messages: number;
-  /** Time of the latest one, milliseconds since the epoch. */
-  readonly lastMs: number;
-  /** The cause and its remedy, for people. */
-  readonly text: string;
-}
 
 const causes: Readonly<Record<TopicDropCause, readonly [reason: TopicDropReason, text: string]>> = {
   'backlog-limit': [

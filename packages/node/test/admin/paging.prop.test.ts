@@ -1,8 +1,9 @@
+import type { Page } from '@lockstep/api';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
 import { PageMaker } from '../../src/admin/paging.ts';
-import type { ListQuery, Page } from '../../src/admin/paging.ts';
+import type { ListQuery } from '../../src/admin/paging.ts';
 
 interface Row {
   readonly name: string;

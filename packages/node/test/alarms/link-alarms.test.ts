@@ -1,7 +1,8 @@
 import t from 'tap';
 
+import type { LinkView } from '@lockstep/api';
+
 import { backlogAlarms, linkAlarms, obstacleAlarms, refusalAlarms } from '../../src/alarms/link-alarms.ts';
-import type { LinkView } from '../../src/links/link-views.ts';
 
 function downLink(name: string, configured: LinkView['configured']): LinkView {
   const counts = { bound: 0, handedOver: 0, taken: 0 };

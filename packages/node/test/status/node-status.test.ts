@@ -1,3 +1,4 @@
+import type { NodeStatus } from '@lockstep/api';
 import { BlockedProducers } from '@lockstep/core';
 import type { BrokerId, NodeId } from '@lockstep/kernel';
 import { configurationOf } from '@lockstep/raft-log';
@@ -8,7 +9,6 @@ import { supportedLevels } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { nodeStatus, readiness } from '../../src/status/node-status.ts';
-import type { NodeStatus } from '../../src/status/status-types.ts';
 
 const [a, b, c] = ['a', 'b', 'c'] as [NodeId, NodeId, NodeId];
 const leading: LeadershipState = { leading: true, role: 'leader', leader: a, term: 3 };

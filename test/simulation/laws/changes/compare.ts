@@ -1,5 +1,6 @@
 /** Compares a broker before and after an action with what the operator was told. */
-import type { SettingsEffect } from '@lockstep/config';
+
+import type { SettingsEffect } from '@lockstep/api';
 
 import { shapeOf } from '../law-check.ts';
 import type { Finding } from '../law-check.ts';

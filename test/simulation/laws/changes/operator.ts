@@ -1,4 +1,4 @@
-import type { ChangeResult } from '@lockstep/config';
+import type { ChangeResult } from '@lockstep/api';
 import { fullAccess, HostAccess } from '@lockstep/core';
 import { hasHostMark, isNamedQueue, plainName } from '@lockstep/kernel';
 

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { RemoteBacklogView } from '@lockstep/admin/types';
+import type { QueueAdminDone, RemoteBacklogView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
@@ -25,10 +25,7 @@ function askToDiscard({ broker }: RemoteBacklogView): void {
       `Use this only if the broker never comes back. ${countText(messages, 'message')} of topics will be deleted, and its subscriptions here will end. The messages of queues stay.`,
     carryOut: async (seen, isLimit) => {
       const limit = isLimit ? `?messages=${seen}` : '';
-      const { value } = await ask<{ readonly messages: number }>(
-        'DELETE',
-        `${path}/${encodeURIComponent(broker)}${limit}`,
-      );
+      const { value } = await ask<QueueAdminDone>('DELETE', `${path}/${encodeURIComponent(broker)}${limit}`);
       return `${countText(value.messages, 'message')} for broker ${broker} deleted.`;
     },
   });

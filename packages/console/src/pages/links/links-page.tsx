@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { LinkView } from '@lockstep/admin/types';
+import type { LinkDone, LinkView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
@@ -48,11 +48,7 @@ function askFor(work: Work, link: LinkView): void {
   openDialog({
     ...options,
     carryOut: async () => {
-      const { value } = await ask<{ readonly warning?: string }>(
-        'POST',
-        `api/v1/links/${encodeURIComponent(link.name)}/${work}`,
-        {},
-      );
+      const { value } = await ask<LinkDone>('POST', `api/v1/links/${encodeURIComponent(link.name)}/${work}`, {});
       if (value.warning !== undefined) notify(`Warning: ${value.warning}`);
       return done;
     },

@@ -1,4 +1,11 @@
-import type { MessageView, QueueAdminResult, QueueAdminView, QueueContents } from '@lockstep/admin/types';
+import type {
+  ContentsView,
+  MessageView,
+  Page,
+  QueueAdminDone,
+  QueueAdminView,
+  SubscriptionView,
+} from '@lockstep/admin/types';
 import { isDurableQueue } from '@lockstep/kernel';
 
 import { ask } from '../../api/ask.ts';
@@ -12,11 +19,9 @@ import { go } from '../../route.ts';
 import { hasHosts } from '../../virtual-host.ts';
 import { refreshAll } from '../../api/polled-resource.ts';
 
-type Done = Extract<QueueAdminResult, { done: true }>;
-
 /** Sends the request, and shows its warning. */
-async function request(method: Method, path: string, body: object = {}): Promise<Done> {
-  const { value } = await ask<Done>(method, path, body);
+async function request(method: Method, path: string, body: object = {}): Promise<QueueAdminDone> {
+  const { value } = await ask<QueueAdminDone>(method, path, body);
   if (value.warning !== undefined) notify(`Warning: ${value.warning}`);
   return value;
 }
@@ -75,13 +80,11 @@ export function confirmDeleteMessage(queue: string, { id }: MessageView): void {
   });
 }
 
-type Contents = Omit<QueueContents, 'newer'>;
-
-async function readContents(queue: string): Promise<Contents> {
-  return (await ask<Contents>('GET', `${queuePath(queue)}/contents`)).value;
+async function readContents(queue: string): Promise<ContentsView> {
+  return (await ask<ContentsView>('GET', `${queuePath(queue)}/contents`)).value;
 }
 
-function describePurge({ ready, freedBytes, held }: Contents): string {
+function describePurge({ ready, freedBytes, held }: ContentsView): string {
   const kept = held === 0 ? '' : ` Unacknowledged messages stay: ${numberText(held)}.`;
   const lost = `${countText(ready, 'message')} will be deleted. This cannot be undone.`;
   return `${lost} It frees ${bytesText(freedBytes)}.${kept} Messages that arrive from now on stay.`;
@@ -161,14 +164,12 @@ export async function resumeQueue({ name }: QueueAdminView): Promise<void> {
  */
 async function countReaders(stream: string): Promise<number> {
   const path = `api/v1/subscriptions?limit=1000&search=${encodeURIComponent(stream)}`;
-  const page = await ask<{ readonly items: readonly { readonly destination: string }[] }>('GET', path).catch(
-    () => null,
-  );
+  const page = await ask<Page<SubscriptionView>>('GET', path).catch(() => null);
   return page?.value.items.filter(({ destination }) => destination === stream).length ?? 0;
 }
 
 /** A queue just before its deletion. */
-type Deletion = Contents & Pick<QueueAdminView, 'name' | 'consumers' | 'topic'> & { readonly readers: number };
+type Deletion = ContentsView & Pick<QueueAdminView, 'name' | 'consumers' | 'topic'> & { readonly readers: number };
 
 async function measureDeletion(name: string): Promise<Deletion> {
   const [contents, { value }] = await Promise.all([readContents(name), ask<QueueAdminView>('GET', queuePath(name))]);

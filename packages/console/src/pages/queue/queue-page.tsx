@@ -1,11 +1,10 @@
 import type { JSX } from 'preact';
 
-import type { QueueAdminView, QueueSample } from '@lockstep/admin/types';
+import type { DestinationAction, QueueAdminView, QueueSample } from '@lockstep/admin/types';
 import { isDefaultDeadLetterQueue, isNamedQueue, resemblesDeadLetterQueue } from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';
-import type { DestinationAction } from '../../console-session.ts';
 import { bytesText, changeText, durationText, numberText, rateText } from '../../format.ts';
 import { Explain } from '../../parts/explain.tsx';
 import { Figures } from '../../parts/facts.tsx';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { QueueAdminView } from '@lockstep/admin/types';
+import type { Page, QueueRow } from '@lockstep/admin/types';
 import { retainedQueueName } from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
@@ -21,7 +21,7 @@ function limitText(ms: number): string {
 }
 
 /** The size, the age and the limits of a stream. */
-export function StreamFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
+export function StreamFigures({ queue }: { readonly queue: QueueRow }): JSX.Element {
   const { depth, bytes, inPerSecond, oldestAgeMs = null } = queue;
   const { oldestMs, firstOffset, lastOffset, retain, retainForMs, retainBytes, readers, lag } = queue.stream!;
   const limits = [
@@ -55,7 +55,7 @@ export function StreamFigures({ queue }: { readonly queue: QueueAdminView }): JS
 export function RetainedMessages({ topic }: { readonly topic: string }): JSX.Element | null {
   const queue = retainedQueueName(topic);
   const mayRead = useActions(topic).includes('read');
-  const { value: found } = useResource<{ readonly items: readonly QueueAdminView[] }>(
+  const { value: found } = useResource<Page<QueueRow>>(
     `api/v1/queues?limit=1&sort=name&search=${encodeURIComponent(queue)}`,
   );
   const stream = found?.items.find(({ name }) => name === queue);

@@ -1,11 +1,10 @@
 import { z } from 'zod';
 
-import type { ChangeResult, SettingsEffect } from '@lockstep/config';
-
-import { countSchema } from './answers.ts';
-import { countInput, inputOf, textInput } from './inputs.ts';
+import type { Answer } from './fields.ts';
+import { countSchema } from './fields.ts';
 
 const text = z.string().describe('For people');
+
 const entry = (description: string): z.ZodType<string | null> => z.string().nullable().describe(description);
 
 const policyChange = z.object({
@@ -24,6 +23,7 @@ const policyChange = z.object({
   ),
   text,
 });
+export type PolicyChange = Answer<typeof policyChange>;
 
 const loss = z.object({
   queue: z.string(),
@@ -36,6 +36,7 @@ const loss = z.object({
     .describe('It happens only if the queue stays unused, the messages expire or age, or a delivery fails'),
   text,
 });
+export type MessageLoss = Answer<typeof loss>;
 
 const accessChange = z.object({
   kind: z
@@ -50,6 +51,7 @@ const accessChange = z.object({
   reason: text,
   text,
 });
+export type AccessChange = Answer<typeof accessChange>;
 
 const sideEffect = z.object({
   kind: z
@@ -62,19 +64,9 @@ const sideEffect = z.object({
   destinations: z.array(z.string()).describe('The first ten names and patterns; empty: a whole host, or the broker'),
   text,
 });
+export type SideEffect = Answer<typeof sideEffect>;
 
-/** In the answer to a change, and as the limit in a request. */
-export const lossSchema: z.ZodType<ChangeResult['loss']> = inputOf({
-  destroyed: countInput.describe('Present messages that are destroyed'),
-  deadLettered: countInput.describe('Present messages that become dead letters'),
-  queues: z.array(textInput, { error: 'must be a list' }).optional().describe('The queues that lose them; absent: any'),
-});
-
-export const acceptedLossInput: z.ZodOptional<typeof lossSchema> = lossSchema
-  .optional()
-  .describe('`loss` of a dry run: refuse the change (409, with `loss`) if it removes more messages');
-
-export const effectSchema: z.ZodType<SettingsEffect> = z.object({
+export const effectSchema = z.object({
   queues: countSchema('Queues that get another policy or other permissions'),
   clients: countSchema(
     'Connected clients that are disconnected, lose a permission, or cannot connect to their host again',
@@ -104,3 +96,4 @@ export const effectSchema: z.ZodType<SettingsEffect> = z.object({
   examined: z.string().exactOptional().describe('What `clients` is based on, if users, permissions or hosts change'),
   text,
 });
+export type SettingsEffect = Answer<typeof effectSchema>;
