@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 
 import { makeQueue } from './make-queue.ts';
 import { nowMs } from './plan.ts';
@@ -39,7 +38,7 @@ export async function fill(cluster: Target, load: QueueLoad, messages: number): 
   return Math.round((messages * 1000) / (nowMs() - fromMs));
 }
 
-export interface Drained {
+interface Drained {
   readonly messagesPerSecond: number;
   /** CPU time of all nodes for each consumed message, microseconds. */
   readonly cpuMicrosPerMessage: number;
@@ -49,22 +48,6 @@ function consumers(cluster: Target, load: QueueLoad, messages: number): Load {
   const { queue, prefetch } = cluster.dialect ?? { ...lockstepDialect, prefetch: 'prefetch-count:1000\n' };
   const targets = [`destination:${load.destination}\n${queue}${prefetch}`];
   return new Load([{ ...planOf(cluster, load), role: 'consumers', messages, targets }]);
-}
-
-/** Consumes for `seconds` after a warm-up. The rate is only valid if the queue does not become empty. */
-export async function drain(cluster: Target, load: QueueLoad, seconds: number, warmupMs = 1500): Promise<Drained> {
-  const taking = consumers(cluster, load, 0);
-  await taking.ready;
-  const measureFromMs = nowMs() + warmupMs;
-  const measureToMs = measureFromMs + seconds * 1000;
-  taking.go({ measureFromMs, measureToMs, drainToMs: measureToMs });
-  await pause(Math.max(0, measureFromMs - nowMs()));
-  const cpuBefore = await cpuSeconds(cluster);
-  await pause(Math.max(0, measureToMs - nowMs()));
-  const cpu = (await cpuSeconds(cluster)) - cpuBefore;
-  const [result] = await taking.results;
-  const count = result?.count ?? 0;
-  return { messagesPerSecond: Math.round(count / seconds), cpuMicrosPerMessage: microsOf(cpu, count) };
 }
 
 /** Consumes `messages` of the queue. */

@@ -2,7 +2,6 @@ import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 import { patientSettings } from '@lockstep/test/harness';
 
 import { withCluster } from '../shared/clusters.ts';
-import { patienceMs } from '../turns/stage.ts';
 import { LoadClient, range } from './load-client.ts';
 import { askProbe, cpuMsOf, measureIdle, probeOptions } from './probe.ts';
 import { operatorLogin } from './things.ts';
@@ -41,6 +40,7 @@ export type Growth = readonly [
 
 /** The longest interval of a node's periodic work. */
 const idleSeconds = 10;
+const patienceMs = 600_000;
 
 /** One real node, in which a thing is created again and again. */
 class GrowingNode {

@@ -1,6 +1,8 @@
 /** Everything that clients or settings can create in any number. `things.test.ts` compares it with the product's tables. */
-import { password } from '../turns/stage.ts';
 import { frame, range } from './load-client.ts';
+
+/** The password is `secret`. */
+const password = 'scrypt$ln=14,r=8,p=1$w6CvLjFto9t3dCfBG9VN2g$vUMgY3fRC/DCyfqrl0D4dVvnyUS98GJf8MTMiwFS0PE';
 
 export interface Thing {
   /** The check creates this many things, and then ten times as many. */

@@ -10,7 +10,6 @@ import { withCluster } from '../shared/clusters.ts';
 import { decimal, positiveNumber, print } from '../shared/command-line.ts';
 import { median } from '../shared/statistics.ts';
 import { Table } from '../shared/table.ts';
-import { inBatches } from '../turns/clients.ts';
 
 const { scale, nodes, seconds, profile } = measurement(
   'chat',
@@ -28,6 +27,7 @@ const [idlePercentMax, turnMsMax] = [2, 100];
 const idleIntervals = 9;
 const messagesPerSecond = 200;
 const perConnection = 500;
+const connectingAtOnce = 100;
 /** Enough for every node to take a snapshot. */
 const snapshotBytes = 72 * 1024 * 1024;
 const bodyBytes = 64 * 1024;
@@ -49,11 +49,15 @@ async function createRooms(port: number): Promise<void> {
 }
 
 async function connectReaders(cluster: ProcessCluster): Promise<readonly LoadClient[]> {
-  return inBatches(readerCount, async (i) => {
+  const connect = async (i: number): Promise<LoadClient> => {
     const reader = new LoadClient(cluster.nodes[i % nodes]!.stompPort);
     await reader.request(frame('SUBSCRIBE', 'id:0', `destination:/topic/chat.${i}.*`, 'x-stream-offset:first'));
     return reader;
-  });
+  };
+  const readers: LoadClient[] = [];
+  for (let from = 0; from < readerCount; from += connectingAtOnce)
+    readers.push(...(await Promise.all(range(from, Math.min(readerCount, from + connectingAtOnce), connect))));
+  return readers;
 }
 
 async function talk(sender: LoadClient, readers: readonly LoadClient[]): Promise<void> {

@@ -22,7 +22,7 @@ function run(name: string, ...args: readonly string[]): Ended {
 const measure = (...args: readonly string[]): Ended => run('measure', ...args);
 
 t.test('`pnpm measure` without a name lists all measurements', async (t) => {
-  t.match(measure(), { code: 0, out: /\n {2}recovery-times +\w/, err: '' });
+  t.match(measure(), { code: 0, out: /\n {2}failover-times +\w/, err: '' });
 });
 
 t.test('`pnpm measure NAME --help` describes the options of that measurement', async (t) => {
