@@ -1,6 +1,6 @@
 import { RawClient } from '@lockstep/test/harness';
 
-import type { Measured } from './processes.ts';
+import type { Measured } from '../harness/processes.ts';
 import type { Dialect } from './scenario.ts';
 
 /**

@@ -3,11 +3,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64 } from 'hdr-histogram-js';
 import type { Histogram } from 'hdr-histogram-js';
 
+import { cpuDuring, microsPerMessage } from '../harness/processes.ts';
+import type { Measured, MeasuredNode } from '../harness/processes.ts';
+import { sum } from '../harness/statistics.ts';
 import { makeQueue } from './make-queue.ts';
 import { nowMs } from './plan.ts';
 import type { Second, WorkerPlan, WorkerResult } from './plan.ts';
-import { cpuOfNodes } from './processes.ts';
-import type { Measured, MeasuredNode } from './processes.ts';
 import { Load } from './run-load.ts';
 import { acknowledges, copiesOf, lockstepDialect, targetsOf } from './scenario.ts';
 import type { Dialect, Scenario, Targets } from './scenario.ts';
@@ -69,13 +70,10 @@ export async function measure(
   return figures(await load.results, seconds, cpu, (drainToMs - startMs) / 1000);
 }
 
-/** CPU seconds of each node. */
-async function cpuBetween(cluster: Measured, fromMs: number, toMs: number): Promise<readonly number[]> {
+/** CPU milliseconds of each node. */
+async function cpuBetween({ nodes }: Measured, fromMs: number, toMs: number): Promise<readonly number[]> {
   await pause(Math.max(0, fromMs - nowMs()));
-  const before = await cpuOfNodes(cluster);
-  await pause(Math.max(0, toMs - nowMs()));
-  const after = await cpuOfNodes(cluster);
-  return after.map((cpu, i) => cpu - (before[i] ?? 0));
+  return (await cpuDuring(nodes, () => pause(Math.max(0, toMs - nowMs())))).cpuMs;
 }
 
 function plansOf(
@@ -128,18 +126,17 @@ function split(connections: number, at: readonly MeasuredNode[]): Pick<WorkerPla
 function figures(
   results: readonly WorkerResult[],
   seconds: number,
-  cpuOf: readonly number[],
+  cpuMs: readonly number[],
   lifeSeconds: number,
 ): Figures {
   const producers = results.filter(({ role }) => role === 'producers');
   const receipts = merged(producers);
   const deliveries = merged(results.filter(({ role }) => role === 'consumers'));
-  const load = results.reduce((sum, { cpuSeconds: part }) => sum + part, 0);
-  const cpu = cpuOf.reduce((sum, part) => sum + part, 0);
+  const load = sum(results.map(({ cpuSeconds }) => cpuSeconds));
   return {
     messagesPerSecond: Math.round(deliveries.totalCount / seconds),
-    cpuMicrosPerMessage: Math.round((cpu * 1e7) / Math.max(1, deliveries.totalCount)) / 10,
-    cores: cpuOf.map((part) => Math.round((part / seconds) * 1000) / 1000),
+    cpuMicrosPerMessage: microsPerMessage(cpuMs, deliveries.totalCount),
+    cores: cpuMs.map((ms) => Math.round(ms / seconds) / 1000),
     receiptMs: percentiles(receipts),
     endToEndMs: percentiles(deliveries),
     receiptsBySecond: Array.from({ length: seconds }, (_, i) => mergeSecond(producers, i)),
@@ -150,7 +147,7 @@ function figures(
 function mergeSecond(results: readonly WorkerResult[], index: number): Second {
   const parts = results.flatMap(({ seconds }) => seconds[index] ?? []);
   return {
-    count: parts.reduce((sum, { count }) => sum + count, 0),
+    count: sum(parts.map(({ count }) => count)),
     slowestMs: Math.max(0, ...parts.map(({ slowestMs }) => slowestMs)),
   };
 }

@@ -1,4 +1,5 @@
-import { medianOf, pooledP99, relayName } from './results.ts';
+import { medianOf } from '../harness/statistics.ts';
+import { pooledP99, relayName } from './results.ts';
 import type { BacklogResult, FlowResult, IdleResult, Report } from './results.ts';
 import { hasFixedRate } from './scenarios.ts';
 

@@ -1,6 +1,6 @@
 import { cpus, totalmem } from 'node:os';
 
-import { median } from '../shared/statistics.ts';
+import { medianOf } from '../harness/statistics.ts';
 import { mergeHistograms } from './measure.ts';
 import type { Figures } from './measure.ts';
 
@@ -123,9 +123,4 @@ export function pooledP99(runs: readonly Figures[], of: 'receiptMs' | 'endToEndM
   const histograms = runs.flatMap((run) => run[of].histogram ?? []);
   if (histograms.length === 0) return medianOf(runs, (run) => run[of].p99);
   return mergeHistograms(histograms).getValueAtPercentile(99) / 1000;
-}
-
-/** The median of one figure of all runs. */
-export function medianOf(runs: readonly Figures[], by: (figures: Figures) => number): number {
-  return median(runs.map(by));
 }

@@ -1,17 +1,16 @@
-import { setTimeout as pause } from 'node:timers/promises';
-
+import { withBrokers } from '../harness/brokers.ts';
+import { untilCalm } from '../harness/processes.ts';
+import { takeTurns } from '../harness/turns.ts';
 import { diskSpeed } from './disk-speed.ts';
 import { measure } from './measure.ts';
 import type { Figures } from './measure.ts';
-import { cpuSeconds } from './processes.ts';
-import type { Measured } from './processes.ts';
 import type { Result } from './results.ts';
 import { stopLoads } from './run-load.ts';
 import { secondsForSamples } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import { browsers, curves, flows } from './scenarios.ts';
-import { startRelay } from './systems/relay.ts';
 import { measureStreams } from './streams.ts';
+import { startRelay } from './systems/relay.ts';
 import type { System, SystemPlan } from './systems/system.ts';
 import { inPhase } from './trace/start-trace.ts';
 import { measureBacklog, measureIdle } from './waiting.ts';
@@ -20,8 +19,6 @@ import { measureBacklog, measureIdle } from './waiting.ts';
 const shortSeconds = 2;
 /** The first run of a scenario also warms up the compiler. */
 const firstWarmUpSeconds = 3;
-/** Systems that use less than `cores` count as idle. */
-const calm = { cores: 0.25, checkMs: 200, waitMsMax: 30_000 };
 const relayed = 'one-to-one-volatile';
 /** For bodies from this size on, the speed of the disk alone is measured too, for comparison. */
 const largeBytes = 65_536;
@@ -42,24 +39,24 @@ export interface RunOptions {
 
 /**
  * Runs one start or measurement. If it fails or takes too long, the failure is printed, and the other measurements go
- * on. The exit code is then 1.
+ * on. The result is then null, and the exit code is 1.
  */
 export async function attempt<T>(
   what: string,
   { limitSeconds }: RunOptions,
   measuring: () => Promise<T>,
-): Promise<T[]> {
+): Promise<T | null> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`no result within ${limitSeconds} s (--limit)`)), limitSeconds * 1000);
   });
   try {
-    return [await Promise.race([inPhase(what, measuring), late])];
+    return await Promise.race([inPhase(what, measuring), late]);
   } catch (error) {
     process.stderr.write(`${what}: ${error instanceof Error ? error.message : String(error)}\n`);
     process.exitCode = 1;
     stopLoads();
-    return [];
+    return null;
   } finally {
     clearTimeout(timer);
   }
@@ -71,13 +68,11 @@ async function withSystems(
   options: RunOptions,
   work: (systems: readonly System[]) => Promise<void>,
 ): Promise<void> {
-  const starts = plans.map(async ({ name, start }) => attempt(`${name}, start`, options, start));
-  const systems = (await Promise.all(starts)).flat();
-  try {
+  await withBrokers(async (keep) => {
+    const starts = plans.map(async ({ name, start }) => attempt(`${name}, start`, options, () => keep(start())));
+    const systems = (await Promise.all(starts)).filter((system) => system !== null);
     if (systems.length > 0) await work(systems);
-  } finally {
-    await Promise.all(systems.map(async (system) => system.stop()));
-  }
+  });
 }
 
 /** Runs all wanted scenarios, except those of browsers, on systems that run at the same time and take turns. */
@@ -103,23 +98,13 @@ export async function runBrowsersOn(plans: readonly SystemPlan[], options: RunOp
         const dialect = { ...system.dialect, isWebSocket: true, ca: scenario.usesTls ? ca : undefined };
         const seconds = Math.max(options.runs * options.seconds, secondsForSamples(scenario, options.samples));
         await untilCalm(systems);
-        const runs = await attempt(`${system.name}, ${scenario.name}`, options, async () =>
+        const run = await attempt(`${system.name}, ${scenario.name}`, options, async () =>
           measure({ nodes, dialect }, scenario, '0', firstWarmUpSeconds, seconds),
         );
-        report(system, scenario, runs, options);
+        if (run !== null) report(system, scenario, [run], options);
       }
     }
   });
-}
-
-/** Waits until the systems have worked off the last run's SENDs and removed its clients, which can take them seconds. */
-export async function untilCalm(systems: readonly Measured[]): Promise<void> {
-  const all = { nodes: systems.flatMap(({ nodes }) => nodes) };
-  for (let waitedMs = 0; waitedMs < calm.waitMsMax; waitedMs += calm.checkMs) {
-    const before = await cpuSeconds(all);
-    await pause(calm.checkMs);
-    if (((await cpuSeconds(all)) - before) * 1000 < calm.cores * calm.checkMs) return;
-  }
 }
 
 function report(system: System, { name, bodyBytes }: Scenario, runs: readonly Figures[], options: RunOptions): void {
@@ -127,68 +112,64 @@ function report(system: System, { name, bodyBytes }: Scenario, runs: readonly Fi
   options.onResult({ kind: 'flow', system: system.name, nodes: system.nodes.length, scenario: name, bodyBytes, runs });
 }
 
+async function measureOnce(what: string, options: RunOptions, measuring: () => Promise<Result>): Promise<void> {
+  const result = await attempt(what, options, measuring);
+  if (result !== null) options.onResult(result);
+}
+
 /**
  * Measures idle connections and backlogs. Call it first: the figures for memory are valid only for processes that have
  * done nothing yet.
  */
 async function waitingOn(systems: readonly System[], options: RunOptions): Promise<void> {
-  const { wants, onResult, connections, messages, seconds } = options;
+  const { wants, connections, messages, seconds } = options;
   for (const system of wants('idle') ? systems : []) {
-    const measuring = async (): Promise<Result> => measureIdle(system, connections, seconds);
-    (await attempt(`${system.name}, idle`, options, measuring)).forEach(onResult);
+    await measureOnce(`${system.name}, idle`, options, () => measureIdle(system, connections, seconds));
   }
   for (const system of wants('backlog') ? systems : []) {
-    const measuring = async (): Promise<Result> => measureBacklog(system, messages);
-    (await attempt(`${system.name}, backlog`, options, measuring)).forEach(onResult);
+    await measureOnce(`${system.name}, backlog`, options, () => measureBacklog(system, messages));
   }
 }
 
 /** ActiveMQ has no streams, and this load speaks no TLS. */
 async function streamsOn(systems: readonly System[], options: RunOptions): Promise<void> {
-  const { wants, onResult, streamMessages, seconds, samples } = options;
+  const { wants, streamMessages, seconds, samples } = options;
   for (const system of wants('streams') ? systems : []) {
     if (system.name === 'ActiveMQ' || system.dialect.ca !== undefined) continue;
-    const measuring = async (): Promise<Result> => measureStreams(system, streamMessages, { seconds, samples });
-    (await attempt(`${system.name}, streams`, options, measuring)).forEach(onResult);
+    await measureOnce(`${system.name}, streams`, options, () =>
+      measureStreams(system, streamMessages, { seconds, samples }),
+    );
   }
 }
 
 async function flowsOn(systems: readonly System[], options: RunOptions): Promise<void> {
   const wanted = flows.filter(({ name }) => options.wants(name));
-  const relay = wanted.some(({ name }) => name === relayed) ? await startRelay() : null;
-  try {
-    for (const scenario of wanted) {
-      await inTurns(scenario.name === relayed ? [...systems, relay!] : systems, scenario, options);
-    }
-  } finally {
-    await relay?.stop();
-  }
+  await withBrokers(async (keep) => {
+    const relay = wanted.some(({ name }) => name === relayed) ? await keep(startRelay()) : null;
+    for (const scenario of wanted)
+      await flowOn(scenario.name === relayed ? [...systems, relay!] : systems, scenario, options);
+  });
 }
 
-/**
- * The systems take turns in every run, so that other work on the machine affects them alike. A system that fails gets
- * no further turns.
- */
-async function inTurns(systems: readonly System[], scenario: Scenario, options: RunOptions): Promise<void> {
-  const figures = new Map(systems.map((system) => [system, [] as Figures[]]));
+async function flowOn(systems: readonly System[], scenario: Scenario, options: RunOptions): Promise<void> {
   const disk: number[] = [];
   const seconds = Math.max(options.seconds, secondsForSamples(scenario, options.samples) / options.runs);
-  for (let i = 0; i < options.runs; i++) {
-    for (const [system, runs] of figures) {
+  const results = await takeTurns(systems, {
+    runs: options.runs,
+    measure: async (system, run) => {
       await untilCalm(systems);
-      const run = await attempt(`${system.name}, ${scenario.name}`, options, async () => {
+      return attempt(`${system.name}, ${scenario.name}`, options, async () => {
         const slave = scenario.atSlave === true ? await system.slave?.() : undefined;
         const at = slave === undefined ? system.nodes : [slave];
-        const warmUp = i === 0 ? firstWarmUpSeconds : 1;
-        return measure(system, scenario, String(i), warmUp, seconds, { producers: at, consumers: at });
+        const warmUp = run === 0 ? firstWarmUpSeconds : 1;
+        return measure(system, scenario, String(run), warmUp, seconds, { producers: at, consumers: at });
       });
-      runs.push(...run);
-      if (run.length > 0 && i < options.runs - 1) continue;
-      figures.delete(system);
-      report(system, scenario, runs, options);
-    }
-    if (scenario.bodyBytes >= largeBytes) disk.push(await diskSpeed(1));
-  }
+    },
+    afterRound: async () => {
+      if (scenario.bodyBytes >= largeBytes) disk.push(await diskSpeed(1));
+    },
+  });
+  for (const [system, runs] of results) report(system, scenario, runs, options);
   if (disk.length > 0) options.onResult({ kind: 'disk', scenario: scenario.name, megabytesPerSecond: disk });
 }
 
@@ -199,17 +180,17 @@ async function inTurns(systems: readonly System[], scenario: Scenario, options: 
 async function curvesOn(system: System, options: RunOptions): Promise<void> {
   const { wants, seconds, onResult } = options;
   for (const { axis, points } of curves.filter((curve) => wants(curve.name))) {
-    const run = async (scenario: Scenario, name: string, warmUp: number): Promise<readonly Figures[]> =>
+    const run = async (scenario: Scenario, name: string, warmUp: number): Promise<Figures | null> =>
       attempt(scenario.name, options, async () =>
         measure(system, scenario, name, warmUp, Math.min(seconds, shortSeconds)),
       );
     await run(points[0]!.scenario, 'warm-up', 0);
     for (const { at, scenario } of points) {
-      const runs = await run(scenario, '0', 1);
-      if (runs.length === 0) continue;
+      const figures = await run(scenario, '0', 1);
+      if (figures === null) continue;
       const { name, bodyBytes } = scenario;
       const [kind, nodes] = ['curve' as const, system.nodes.length];
-      onResult({ kind, system: system.name, nodes, scenario: name, bodyBytes, runs, axis, at });
+      onResult({ kind, system: system.name, nodes, scenario: name, bodyBytes, runs: [figures], axis, at });
     }
   }
 }

@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 
-import { cpuSecondsOf } from '../shared/cpu-time.ts';
+import { cpuMsOf, megabytesOf } from '../harness/processes.ts';
+import type { MeasuredNode } from '../harness/processes.ts';
+import { quantile } from '../harness/statistics.ts';
 import { FrameCounter, streamHeaders, window } from './frame-counter.ts';
 import { nowMs } from './plan.ts';
-import { memory } from './processes.ts';
-import type { MeasuredNode } from './processes.ts';
 import type { ReplayPlan } from './replay-worker.ts';
 import type { MasterWork, StreamResult } from './results.ts';
 import type { System } from './systems/system.ts';
@@ -62,10 +62,6 @@ async function sendSteadily(producer: FrameCounter, frame: string, until: Promis
   return times;
 }
 
-function p99(times: readonly number[]): number {
-  return times.toSorted((one, other) => one - other)[Math.floor(times.length * 0.99)]!;
-}
-
 /** Resolves when the replay has begun. */
 async function startReplay(plan: ReplayPlan): Promise<{ readonly rate: Promise<number> }> {
   const worker = new Worker(new URL('./replay-worker.js', import.meta.url), { workerData: plan });
@@ -76,10 +72,10 @@ async function startReplay(plan: ReplayPlan): Promise<{ readonly rate: Promise<n
   return { rate };
 }
 
-async function workOf({ process: child }: MeasuredNode): Promise<MasterWork> {
-  const text = await readFile(`/proc/${child?.pid}/io`, 'latin1');
+async function workOf(node: MeasuredNode): Promise<MasterWork> {
+  const text = await readFile(`/proc/${node.process?.pid}/io`, 'latin1');
   const of = (field: string): number => Number(new RegExp(`${field}: (\\d+)`).exec(text)?.[1]);
-  const micros = (await cpuSecondsOf(child?.pid)) * 1e6;
+  const micros = cpuMsOf(node) * 1000;
   return { micros, calls: of('syscr') + of('syscw'), bytes: of('rchar') + of('wchar') };
 }
 
@@ -128,7 +124,10 @@ async function measureBeside(
     beside.push(await inPhase(`${name}, beside a replay`, () => sendSteadily(producer, frame, rate)));
     rates += await rate;
   }
-  return { receiptP99Ms: [p99(quiet.flat()), p99(beside.flat())], besidePerSecond: rates / beside.length };
+  return {
+    receiptP99Ms: [quantile(quiet.flat(), 0.99), quantile(beside.flat(), 0.99)],
+    besidePerSecond: rates / beside.length,
+  };
 }
 
 async function measureWith(
@@ -142,12 +141,12 @@ async function measureWith(
   const destination = '/queue/bench-stream';
   const frame = sendFrame(destination, streamHeaders);
   const producer = await open(master);
-  const largest = async (): Promise<number> => Math.max(...(await memory(system)).now);
+  const largest = (): number => Math.max(...megabytesOf(system));
   // The first part fills the caches, which do not grow with the stream.
   const [early] = await write(producer, frame, messages / 5, seconds * 2);
-  const beforeMB = await largest();
+  const beforeMB = largest();
   const [late, writePerSecond] = await write(producer, frame, messages - early, seconds * 8);
-  const bytesEach = (((await largest()) - beforeMB) * 1e6) / late;
+  const bytesEach = ((largest() - beforeMB) * 1e6) / late;
   const plan = { port: master.stompPort, login: dialect.connect, destination, messages: early + late, seconds };
   const readPerSecond = await (await startReplay({ ...plan, seconds: seconds * 3 })).rate;
   const beside = await measureBeside(producer, sendFrame('/queue/bench-beside', dialect.queue), plan, {

@@ -1,7 +1,7 @@
-import { median } from '../shared/statistics.ts';
-import { Table } from '../shared/table.ts';
+import { median, medianOf } from '../harness/statistics.ts';
+import { Table } from '../harness/table.ts';
 import { medianOfJobs } from './jobs/job-ratios.ts';
-import { medianOf, pooledP99, relayName } from './results.ts';
+import { pooledP99, relayName } from './results.ts';
 import type {
   BacklogResult,
   CurveResult,

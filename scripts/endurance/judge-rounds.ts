@@ -1,4 +1,4 @@
-import { median } from '../shared/statistics.ts';
+import { median } from '../harness/statistics.ts';
 import type { Round } from './endure.ts';
 import type { NodeSample } from './node-sample.ts';
 import { judgeTrend, trendOf } from './trend.ts';

@@ -1,9 +1,10 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { cpuSecondsOf } from '../shared/cpu-time.ts';
-import type { Brokers, NamedNode } from './brokers.ts';
+import { cpuMsOf, memoryOf } from '../harness/processes.ts';
+import { sum } from '../harness/statistics.ts';
 import { readMetrics } from './brokers.ts';
+import type { Brokers, NamedNode } from './brokers.ts';
 import type { MemoryInUse } from './memory-worker.ts';
 import { quantileBetween } from './metrics.ts';
 import type { Metrics } from './metrics.ts';
@@ -46,7 +47,8 @@ export class NodeProbe {
     const { node } = this.#named;
     const pid = node.process!.pid!;
     this.#metrics = await readMetrics(node);
-    [this.#cpuSeconds, this.#waitedSeconds] = await Promise.all([cpuSecondsOf(pid), waitedSecondsOf(pid)]);
+    this.#cpuSeconds = cpuMsOf(node) / 1000;
+    this.#waitedSeconds = await waitedSecondsOf(pid);
     // Resets the kernel's record of the peak memory.
     await writeFile(`/proc/${pid}/clear_refs`, '5');
   }
@@ -55,12 +57,10 @@ export class NodeProbe {
   async sample(): Promise<NodeSample> {
     const { node } = this.#named;
     const pid = node.process!.pid!;
-    const residentBytes = await peakOf(pid);
-    const [metrics, cpuSeconds, waitedSeconds] = await Promise.all([
-      readMetrics(node),
-      cpuSecondsOf(pid),
-      waitedSecondsOf(pid),
-    ]);
+    const residentBytes = memoryOf(node).peakBytes;
+    const cpuSeconds = cpuMsOf(node) / 1000;
+    const waitedSeconds = await waitedSecondsOf(pid);
+    const metrics = await readMetrics(node);
     const p99 = (histogram: string): number => quantileBetween(histogram, 0.99, this.#metrics, metrics);
     return {
       ...(await this.#brokers.memoryInUse(this.#named)),
@@ -73,11 +73,6 @@ export class NodeProbe {
       receiptMs: p99('lockstep_receipt_seconds'),
     };
   }
-}
-
-async function peakOf(pid: number): Promise<number> {
-  const status = await readFile(`/proc/${pid}/status`, 'latin1');
-  return Number(/VmHWM:\s+(\d+)/.exec(status)![1]) * 1024;
 }
 
 /** Returns how long the main thread, which runs the event loop, has waited for a core. */
@@ -96,5 +91,5 @@ async function bytesIn(directory: string): Promise<number> {
       () => 0,
     ),
   );
-  return (await Promise.all(sizes)).reduce((sum, bytes) => sum + bytes, 0);
+  return sum(await Promise.all(sizes));
 }

@@ -1,4 +1,4 @@
-import { median } from '../shared/statistics.ts';
+import { median } from '../harness/statistics.ts';
 
 export interface Point {
   readonly hours: number;

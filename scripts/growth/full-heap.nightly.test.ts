@@ -3,9 +3,9 @@ import { until } from '@lockstep/test/harness';
 import type { ProcessCluster } from '@lockstep/test/harness';
 import t from 'tap';
 
-import { withCluster } from '../shared/clusters.ts';
-import { frame, LoadClient, range } from './load-client.ts';
-import { askProbe, probeOptions } from './probe.ts';
+import { withCluster } from '../harness/brokers.ts';
+import { frame, LoadClient, range } from '../harness/load-client.ts';
+import { askProbe, probeOptions } from '../harness/probe.ts';
 
 const heapMebibytes = 128;
 const rounds = 20;

@@ -1,9 +1,12 @@
 import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 import { patientSettings } from '@lockstep/test/harness';
 
-import { withCluster } from '../shared/clusters.ts';
-import { LoadClient, range } from './load-client.ts';
-import { askProbe, cpuMsOf, measureIdle, probeOptions } from './probe.ts';
+import { withCluster } from '../harness/brokers.ts';
+import { LoadClient, range } from '../harness/load-client.ts';
+import { askProbe, probeOptions } from '../harness/probe.ts';
+import { cpuDuring, cpuMsOf, idlePercents } from '../harness/processes.ts';
+import { sum } from '../harness/statistics.ts';
+import { repeat } from '../harness/turns.ts';
 import { operatorLogin } from './things.ts';
 import type { Thing } from './things.ts';
 
@@ -80,8 +83,7 @@ class GrowingNode {
    */
   static async measureIdle(...growing: readonly GrowingNode[]): Promise<readonly number[]> {
     const nodes = growing.map((one) => one.#node);
-    const intervals: (readonly number[])[] = [];
-    for (let i = 0; i < 3; i++) intervals.push(await measureIdle(nodes, idleSeconds));
+    const intervals = await repeat(3, () => idlePercents(nodes, idleSeconds, 'threads'));
     return nodes.map((_, i) => Math.min(...intervals.map((percents) => percents[i]!)));
   }
 
@@ -107,8 +109,7 @@ class GrowingNode {
     if (beside !== undefined) await this.#connect([]).request(range(this.#count, count, beside).join(''));
     const batch = Math.floor(usual / 5);
     await this.#create(count - 3 * batch - this.#count);
-    const times: number[] = [];
-    for (let i = 0; i < 3; i++) times.push(await this.#timed(() => this.#create(batch)));
+    const times = await repeat(3, () => this.#timed(() => this.#create(batch)));
     return Math.min(...times) / batch;
   }
 
@@ -130,9 +131,7 @@ class GrowingNode {
   }
 
   async #timed(work: () => Promise<void>): Promise<number> {
-    const beforeMs = cpuMsOf(this.#node, 'main');
-    await work();
-    return cpuMsOf(this.#node, 'main') - beforeMs;
+    return sum((await cpuDuring([this.#node], work, 'main')).cpuMs);
   }
 }
 

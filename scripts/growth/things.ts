@@ -1,5 +1,5 @@
 /** Everything that clients or settings can create in any number. `things.test.ts` compares it with the product's tables. */
-import { frame, range } from './load-client.ts';
+import { frame, range } from '../harness/load-client.ts';
 
 /** The password is `secret`. */
 const password = 'scrypt$ln=14,r=8,p=1$w6CvLjFto9t3dCfBG9VN2g$vUMgY3fRC/DCyfqrl0D4dVvnyUS98GJf8MTMiwFS0PE';

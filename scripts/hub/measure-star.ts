@@ -3,11 +3,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
-import { memory } from '../bench/processes.ts';
-import { LoadClient } from '../growth/load-client.ts';
-import { askProbe, cpuMsOf, measureIdle } from '../growth/probe.ts';
-import { median } from '../shared/statistics.ts';
+import { LoadClient } from '../harness/load-client.ts';
+import { askProbe } from '../harness/probe.ts';
+import { cpuDuring, idlePercents, memoryOf, microsPerMessage } from '../harness/processes.ts';
+import { median, medianOf, sum } from '../harness/statistics.ts';
+import { repeat } from '../harness/turns.ts';
 import { broadcastTopic } from './branch.ts';
+import type { Branch } from './branch.ts';
 import type { Star } from './star.ts';
 
 /** A service sends this many notifications, and then waits for their receipt. */
@@ -49,7 +51,7 @@ export interface StarFigures {
 export async function measureStar(star: Star, runs: number): Promise<StarFigures> {
   const master = await star.hub.settled();
   const learning = await measureLearning(star, master);
-  await untilCalm(star);
+  await untilHubIsIdle(star);
   const notified = await measureNotifications(star, master);
   const broadcastMs = await measureBroadcasts(star, master);
   const reconnectMs = await measureReconnects(star, master, runs);
@@ -58,17 +60,13 @@ export async function measureStar(star: Star, runs: number): Promise<StarFigures
   return { ...learning, ...notified, broadcastMs, reconnectMs, ...failOvers, ...(await measureMemory(star)) };
 }
 
-/** Returns the CPU time of each node during the work, in milliseconds. */
-async function cpuDuring(nodes: readonly ProcessNode[], work: () => Promise<unknown>): Promise<readonly number[]> {
-  const before = nodes.map((node) => cpuMsOf(node, 'all'));
-  await work();
-  return nodes.map((node, i) => cpuMsOf(node, 'all') - before[i]!);
-}
-
 /** Waits until the hub's nodes have applied their logs, written their snapshots and collected their garbage. */
-async function untilCalm({ hub }: Star): Promise<void> {
+async function untilHubIsIdle({ hub }: Star): Promise<void> {
   await hub.connected();
-  await until('the hub to be idle', async () => Math.max(...(await measureIdle(hub.nodes, 1))) < calmPercentMax);
+  await until(
+    'the hub to be idle',
+    async () => Math.max(...(await idlePercents(hub.nodes, 1, 'threads'))) < calmPercentMax,
+  );
 }
 
 /** The branches subscribe one after the other. */
@@ -80,16 +78,19 @@ async function measureLearning(
   const all: (readonly number[])[] = [];
   for (const branch of star.branches) {
     const nodes = branch.node === null || first === null ? [master] : [master, branch.node, first];
-    const times = await cpuDuring(nodes, async () => {
-      await branch.subscribe();
-      await star.reach(master, branch);
-    });
-    all.push(times);
+    const { cpuMs } = await cpuDuring(
+      nodes,
+      async () => {
+        await branch.subscribe();
+        await star.reach(master, branch);
+      },
+      'threads',
+    );
+    all.push(cpuMs);
   }
-  const medianOf = (node: number): number => median(all.map((times) => times[node]!));
   return {
-    masterLearningMs: medianOf(0),
-    branchLearningMs: first === null ? null : medianOf(1),
+    masterLearningMs: medianOf(all, (times) => times[0]!),
+    branchLearningMs: first === null ? null : medianOf(all, (times) => times[1]!),
     neighbourLearningMs: all.at(-1)![2] ?? null,
   };
 }
@@ -106,13 +107,11 @@ async function measureNotifications(
     await star.arrivals(label, count);
   };
   await notify(notifications.warmUp);
-  const beganMs = performance.now();
-  const [cpuMs] = await cpuDuring([master], async () => notify(notifications.measured));
-  const seconds = (performance.now() - beganMs) / 1000;
+  const { cpuMs, seconds } = await cpuDuring([master], () => notify(notifications.measured), 'threads');
   await service.disconnect();
   return {
     notificationsPerSecond: notifications.measured / seconds,
-    notificationMicros: (cpuMs! * 1000) / notifications.measured,
+    notificationMicros: microsPerMessage(cpuMs, notifications.measured),
   };
 }
 
@@ -130,36 +129,32 @@ async function measureBroadcasts(star: Star, master: ProcessNode): Promise<numbe
 }
 
 async function measureReconnects(star: Star, master: ProcessNode, runs: number): Promise<number> {
-  const times: number[] = [];
-  for (let run = 0; run < runs; run++) {
-    const branch = star.branches[run % star.branches.length]!;
-    const [cpuMs] = await cpuDuring([master], async () => {
-      await branch.reconnect();
-      await star.reach(master, branch);
-      await pause(announcingMs);
-    });
-    times.push(cpuMs!);
-  }
-  return median(times);
+  const reconnect = async (branch: Branch): Promise<void> => {
+    await branch.reconnect();
+    await star.reach(master, branch);
+    await pause(announcingMs);
+  };
+  const all = await repeat(runs, (run) =>
+    cpuDuring([master], () => reconnect(star.branches[run % star.branches.length]!), 'threads'),
+  );
+  return medianOf(all, ({ cpuMs }) => sum(cpuMs));
 }
 
 type FailOverFigures = Pick<StarFigures, 'firstFlowsMs' | 'allFlowMs' | 'longestTurnMs'>;
 
 async function measureFailOvers(star: Star, runs: number): Promise<FailOverFigures> {
-  const all: FailOverFigures[] = [];
-  while (all.length < runs) all.push(await measureFailOver(star));
-  const medianOf = (figure: keyof FailOverFigures): number => median(all.map((one) => one[figure]));
+  const all = await repeat(runs, () => measureFailOver(star));
   return {
-    firstFlowsMs: medianOf('firstFlowsMs'),
-    allFlowMs: medianOf('allFlowMs'),
-    longestTurnMs: medianOf('longestTurnMs'),
+    firstFlowsMs: medianOf(all, (one) => one.firstFlowsMs),
+    allFlowMs: medianOf(all, (one) => one.allFlowMs),
+    longestTurnMs: medianOf(all, (one) => one.longestTurnMs),
   };
 }
 
 /** Each branch gets one message, which is sent only once. The measurement fails if one of them is lost. */
 async function measureFailOver(star: Star): Promise<FailOverFigures> {
   const { hub, branches } = star;
-  await untilCalm(star);
+  await untilHubIsIdle(star);
   const former = await hub.connected();
   const survivors = hub.nodes.filter((node) => node !== former);
   const service = new LoadClient(survivors[0]!.stompPort);
@@ -182,12 +177,12 @@ async function measureMemory(
 ): Promise<Pick<StarFigures, 'masterMemory' | 'masterResident' | 'slaveMemory' | 'branchMemory'>> {
   const master = await star.hub.connected();
   const slave = star.hub.nodes.find((node) => node !== master)!;
-  const megabytesOf = async (node: ProcessNode): Promise<number> => (await askProbe(node, 'memory')) / 1e6;
+  const liveMegabytesOf = async (node: ProcessNode): Promise<number> => (await askProbe(node, 'memory')) / 1e6;
   const branch = star.branches[0]!.node;
   return {
-    masterResident: (await memory({ nodes: [master] })).most[0]!,
-    branchMemory: branch === null ? null : await megabytesOf(branch),
-    slaveMemory: await megabytesOf(slave),
-    masterMemory: await megabytesOf(master),
+    masterResident: memoryOf(master).peakBytes / 1e6,
+    branchMemory: branch === null ? null : await liveMegabytesOf(branch),
+    slaveMemory: await liveMegabytesOf(slave),
+    masterMemory: await liveMegabytesOf(master),
   };
 }

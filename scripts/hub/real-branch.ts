@@ -1,7 +1,7 @@
 import { ProcessCluster } from '@lockstep/test/harness';
 import type { Launch, ProcessNode } from '@lockstep/test/harness';
 
-import { frame, LoadClient, range } from '../growth/load-client.ts';
+import { frame, LoadClient, range } from '../harness/load-client.ts';
 import { broadcastTopic, patternOfUser } from './branch.ts';
 import type { Branch, BranchOptions } from './branch.ts';
 

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 
 import { ImitatedBranch } from '@lockstep/test/harness';
 
-import { range } from '../growth/load-client.ts';
+import { range } from '../harness/load-client.ts';
 import { broadcastTopic, patternOfUser } from './branch.ts';
 import type { Branch, BranchOptions } from './branch.ts';
 

@@ -3,8 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { ProcessCluster, until, WaitTimeoutError } from '@lockstep/test/harness';
 import type { Launch, ProcessNode } from '@lockstep/test/harness';
 
-import { LoadClient, range } from '../growth/load-client.ts';
-import { probeOptions } from '../growth/probe.ts';
+import { LoadClient, range } from '../harness/load-client.ts';
+import { probeOptions, profileOptions } from '../harness/probe.ts';
 import { topicOfUser } from './branch.ts';
 import type { Branch, BranchOptions } from './branch.ts';
 import { RealBranch } from './real-branch.ts';
@@ -50,11 +50,10 @@ export class Star {
   static async start({ branches, isSimulated, users, build, profile }: StarOptions): Promise<Star> {
     const heap = Math.max(heapMebibytesMin, Math.ceil((branches * users * heapBytesPerUser) / mebibyte));
     const launch: Launch = { nodeOptions: probeOptions, ...(build !== undefined && { build }) };
-    const profiling = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
     const hub = await ProcessCluster.start({
       config: JSON.stringify({ cluster: { electionMs: '3s' }, limits: { processBytes: 2 * heap * mebibyte } }),
       flags: ['--broker', 'hub'],
-      launch: { ...launch, nodeOptions: [...probeOptions, `--max-old-space-size=${heap}`, ...profiling] },
+      launch: { ...launch, nodeOptions: [...probeOptions, `--max-old-space-size=${heap}`, ...profileOptions(profile)] },
     });
     const star = new Star(hub, users);
     const hubPorts = hub.nodes.map(({ stompPort }) => stompPort);

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { ProcessCluster, until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
-import { quantile } from '../shared/statistics.ts';
+import { quantile } from '../harness/statistics.ts';
 import { loads, openLoad } from './loads.ts';
 
 const run = promisify(execFile);

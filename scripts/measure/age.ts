@@ -3,16 +3,18 @@ import { readdirSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { asNew, frameBytes, lockstep, ReceiptClient, survivorQueues, until, yearOld } from '@lockstep/test/harness';
+import { asNew, frameBytes, ReceiptClient, survivorQueues, until, yearOld } from '@lockstep/test/harness';
 import type { Age, ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 
-import { askProbe, cpuMsOf, probeOptions } from '../growth/probe.ts';
+import { runCommand, withCluster } from '../harness/brokers.ts';
+import { askProbe, probeOptions } from '../harness/probe.ts';
+import { cpuDuring, cpuMsOf } from '../harness/processes.ts';
+import { medianOf, sum } from '../harness/statistics.ts';
+import { formatTable } from '../harness/table.ts';
+import { takeTurns } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
-import { withCluster } from '../shared/clusters.ts';
 import { positiveNumber, print, wholeNumber } from '../shared/command-line.ts';
 import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
-import { median } from '../shared/statistics.ts';
-import { Table } from '../shared/table.ts';
 
 const { survivors, distance, runs } = measurement(
   'age',
@@ -41,15 +43,14 @@ type Costs = Record<(typeof tasks)[number] | 'memoryBytes', number>;
 
 /** The CPU time of the nodes that run, since their starts. */
 function cpuMsOfNodes({ nodes }: ProcessCluster): number {
-  return nodes.reduce((sum, node) => sum + (node.process === null ? 0 : cpuMsOf(node, 'all')), 0);
+  return sum(nodes.map((node) => cpuMsOf(node, 'threads')));
 }
 
 /** The CPU time of the nodes and of the commands that end meanwhile. No node may end in that time. */
 async function costOf(cluster: ProcessCluster, work: () => Promise<unknown>): Promise<number> {
-  const spentMs = async (): Promise<number> => cpuMsOfNodes(cluster) + 1000 * (await cpuSecondsOfChildren())!;
-  const beforeMs = await spentMs();
-  await work();
-  return (await spentMs()) - beforeMs;
+  const secondsBefore = cpuSecondsOfChildren()!;
+  const { cpuMs } = await cpuDuring(cluster.nodes, work, 'threads');
+  return sum(cpuMs) + 1000 * (cpuSecondsOfChildren()! - secondsBefore);
 }
 
 /** Sends that many messages that pass through the log and stay nowhere. Resolves with the receipt of one more. */
@@ -61,11 +62,6 @@ async function send({ stompPort }: ProcessNode, count: number): Promise<void> {
     client.raw.say(frameBytes('SEND', { destination, 'duplicate-id': randomUUID() }, body));
   await client.confirm('SEND', { destination, 'duplicate-id': randomUUID() });
   await client.leave();
-}
-
-async function run(...args: readonly string[]): Promise<void> {
-  const { code, stderr } = await lockstep(...args);
-  if (code !== 0) throw new Error(`lockstep ${args[0]} has failed: ${stderr}`);
 }
 
 async function catchUp(cluster: ProcessCluster, node: ProcessNode): Promise<void> {
@@ -94,7 +90,7 @@ async function compact(cluster: ProcessCluster, master: ProcessNode): Promise<vo
 function storedBytesOf({ data }: ProcessNode): number {
   const folder = join(data, 'records');
   const files = readdirSync(folder).filter((name) => name.endsWith('.store'));
-  return files.reduce((sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0), 0);
+  return sum(files.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0));
 }
 
 async function measure(cluster: ProcessCluster): Promise<Costs> {
@@ -113,9 +109,9 @@ async function measure(cluster: ProcessCluster): Promise<Costs> {
 
   const master = await cluster.settled();
   const file = join(cluster.directory, 'backup.jsonl');
-  const backup = await costOf(cluster, () => run('backup', file, '--admin', `127.0.0.1:${master.adminPort}`));
+  const backup = await costOf(cluster, () => runCommand('backup', file, '--admin', `127.0.0.1:${master.adminPort}`));
   const restored = join(cluster.directory, 'restored');
-  const restore = await costOf(cluster, () => run('restore', file, '--data', restored, '--node', 'a', '--yes'));
+  const restore = await costOf(cluster, () => runCommand('restore', file, '--data', restored, '--node', 'a', '--yes'));
   const compaction = await costOf(cluster, () => compact(cluster, master));
   return { start, 'fail-over': failOver, 'catch-up': caughtUp, backup, restore, compaction, memoryBytes };
 }
@@ -125,28 +121,19 @@ function measureAt(age: Age): Promise<Costs> {
 }
 
 const old = { ...yearOld, survivors, distance };
-const ofNew: Costs[] = [];
-const ofOld: Costs[] = [];
-for (let i = 0; i < runs; i++) {
-  ofNew.push(await measureAt(asNew(old)));
-  ofOld.push(await measureAt(old));
-}
+const young = asNew(old);
+const results = await takeTurns([young, old], { runs, measure: measureAt });
+const costAt = (age: Age, key: keyof Costs): number => medianOf(results.get(age)!, (costs) => costs[key]);
 
-const medianOf = (all: readonly Costs[], key: keyof Costs): number => median(all.map((costs) => costs[key]));
-const columns = [
-  ['task', 10],
-  ['new, ms', 7],
-  ['old, ms', 7],
-  ['ratio', 5],
-] as const;
-const table = new Table(columns, 1);
-print(table.head());
-for (const task of tasks) {
-  const newMs = medianOf(ofNew, task);
-  const oldMs = medianOf(ofOld, task);
-  print(table.row([task, newMs.toFixed(0), oldMs.toFixed(0), (oldMs / newMs).toFixed(2)]));
-  if (oldMs > ratioMax * newMs) process.exitCode = 1;
-}
-const moreBytes = (medianOf(ofOld, 'memoryBytes') - medianOf(ofNew, 'memoryBytes')) / survivors;
+const ratioOf = (task: keyof Costs): number => costAt(old, task) / costAt(young, task);
+const rows = tasks.map((task) => [
+  task,
+  costAt(young, task).toFixed(0),
+  costAt(old, task).toFixed(0),
+  ratioOf(task).toFixed(2),
+]);
+print(formatTable(['task', 'new, ms', 'old, ms', 'ratio'], rows));
+if (tasks.some((task) => ratioOf(task) > ratioMax)) process.exitCode = 1;
+const moreBytes = (costAt(old, 'memoryBytes') - costAt(young, 'memoryBytes')) / survivors;
 print(`memory of a node: ${moreBytes.toFixed(0)} bytes more for each message in the old broker`);
 if (moreBytes > bytesPerMessageMax) process.exitCode = 1;

@@ -21,9 +21,9 @@ import { compareWithMachine, ResultPrinter } from '../bench/table.ts';
 import { explainSlowSamples, readTrace } from '../bench/trace/slow-samples.ts';
 import { startTrace } from '../bench/trace/start-trace.ts';
 import { flushTrace } from '../bench/trace/trace-file.ts';
+import { buildRevision } from '../harness/revisions.ts';
 import { measurement } from '../measurements.ts';
 import { list, Option, print, wholeNumber } from '../shared/command-line.ts';
-import { buildRevision } from '../shared/revisions.ts';
 
 const program = measurement(
   'bench',

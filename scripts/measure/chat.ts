@@ -3,13 +3,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { patientSettings, until } from '@lockstep/test/harness';
 import type { ProcessCluster } from '@lockstep/test/harness';
 
-import { frame, LoadClient, range } from '../growth/load-client.ts';
-import { askProbe, measureIdle, probeOptions } from '../growth/probe.ts';
+import { withCluster } from '../harness/brokers.ts';
+import { frame, LoadClient, range } from '../harness/load-client.ts';
+import { askProbe, probeOptions, profileOptions } from '../harness/probe.ts';
+import { idlePercents } from '../harness/processes.ts';
+import { median, sum } from '../harness/statistics.ts';
+import { Table } from '../harness/table.ts';
+import { repeat } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
-import { withCluster } from '../shared/clusters.ts';
 import { decimal, positiveNumber, print } from '../shared/command-line.ts';
-import { median } from '../shared/statistics.ts';
-import { Table } from '../shared/table.ts';
 
 const { scale, nodes, seconds, profile } = measurement(
   'chat',
@@ -65,7 +67,7 @@ async function talk(sender: LoadClient, readers: readonly LoadClient[]): Promise
   const count = seconds * messagesPerSecond;
   for (let from = 0; from < count; from += batch)
     await Promise.all([sender.request(range(from, from + batch, (i) => say(i % readerCount)).join('')), pause(100)]);
-  const received = (): number => readers.reduce((sum, { messages }) => sum + messages, 0);
+  const received = (): number => sum(readers.map(({ messages }) => messages));
   await until('all messages', () => received() === readerCount + count);
 }
 
@@ -83,13 +85,11 @@ async function measure(cluster: ProcessCluster): Promise<void> {
   const readers = await connectReaders(cluster);
   const sender = new LoadClient(master.stompPort);
   // In the first minutes, V8 shrinks the heap with a few full collections. The median leaves them out, and the mean has them.
-  const intervals: (readonly number[])[] = [];
-  while (intervals.length < idleIntervals) intervals.push(await measureIdle(all, seconds));
+  const intervals = await repeat(idleIntervals, () => idlePercents(all, seconds, 'threads'));
   const idle = all.map((_, i) => intervals.map((percents) => percents[i]!));
-  const meanOf = (percents: readonly number[]): number => percents.reduce((sum, one) => sum + one) / percents.length;
   print(table.head());
   print(table.row(['idle, % of a core: median', ...idle.map((percents) => median(percents).toFixed(2))]));
-  print(table.row(['idle, % of a core: mean', ...idle.map((percents) => meanOf(percents).toFixed(2))]));
+  print(table.row(['idle, % of a core: mean', ...idle.map((percents) => (sum(percents) / idleIntervals).toFixed(2))]));
   if (idle.some((percents) => median(percents) >= idlePercentMax)) process.exitCode = 1;
   await Promise.all(all.map(async (node) => askProbe(node, 'turns')));
   for (const [name, phase] of [
@@ -116,5 +116,4 @@ const config = JSON.stringify({
   limits: { ...patientSettings.limits, connections: readerCount + 100 },
   destinations: [{ match: '/topic/chat.>', retain: 100, retainFor: '7d' }],
 });
-const profiling = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
-await withCluster({ nodes, config, launch: { nodeOptions: [...probeOptions, ...profiling] } }, measure);
+await withCluster({ nodes, config, launch: { nodeOptions: [...probeOptions, ...profileOptions(profile)] } }, measure);

@@ -1,15 +1,18 @@
 import { once } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 
 import { clientLogin, NumberedClient, RawClient, until } from '@lockstep/test/harness';
 import type { ProcessCluster, RawFrame } from '@lockstep/test/harness';
 
+import type { Crowd } from '../bench/crowd-worker.ts';
+import { startCluster, withBrokers } from '../harness/brokers.ts';
+import { cpuDuring, megabytesOf, microsPerMessage } from '../harness/processes.ts';
+import { medianOf, quantile, sum } from '../harness/statistics.ts';
+import { formatTable } from '../harness/table.ts';
+import { takeTurns } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
-import { withCluster } from '../shared/clusters.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
-import type { Crowd } from '../shared/crowd-worker.ts';
 
 const { threads, seconds, messages, clients, plain, runs } = measurement(
   'client-threads',
@@ -28,17 +31,6 @@ const sendEveryMs = 10;
 /** Messages after which V8 has compiled their path, as on a node that has run for a minute. */
 const warmUpMessages = 4000;
 const connectFrame = `CONNECT\naccept-version:1.2\nlogin:${clientLogin.login}\npasscode:${clientLogin.passcode}\n\n\0`;
-
-/** CPU time in microseconds, of the main thread and of all threads. */
-function readCpu(pid: number): { readonly main: number; readonly all: number } {
-  const of = (task: string): number =>
-    Number(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'latin1').split(' ')[0]) / 1000;
-  return { main: of(String(pid)), all: readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + of(task), 0) };
-}
-
-function percentile(values: readonly number[], share: number): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length * share)]!;
-}
 
 /** Unlike `RawClient.frame`, this does not poll. */
 async function next(client: RawClient, command: string, from: number): Promise<RawFrame> {
@@ -63,17 +55,17 @@ async function exchange(client: RawClient, everyMs: number, isOver: (sent: numbe
   return times;
 }
 
-/** A node, its steady client, and the figures of its runs. */
+/** The figures of one run, by their names in the table. */
+type Figures = Readonly<Record<string, number>>;
+
+/** A node and its steady client. */
 class Subject {
-  readonly figures = new Map<string, number[]>();
   readonly #cluster: ProcessCluster;
   readonly #client: RawClient;
-  readonly #pid: number;
 
   private constructor(cluster: ProcessCluster, client: RawClient) {
     this.#cluster = cluster;
     this.#client = client;
-    this.#pid = cluster.nodes[0]!.process!.pid!;
   }
 
   static async warmUp(cluster: ProcessCluster): Promise<Subject> {
@@ -85,70 +77,89 @@ class Subject {
     return new Subject(cluster, client);
   }
 
-  async runSteadyLoad(): Promise<void> {
-    const [before, count] = [readCpu(this.#pid), (seconds * 1000) / sendEveryMs];
-    await exchange(this.#client, sendEveryMs, (sent) => sent === count);
-    const { main, all } = readCpu(this.#pid);
-    this.#add('100 msg/s: CPU of all threads, µs/msg', (all - before.all) / count);
-    this.#add('100 msg/s: CPU of the main thread, µs/msg', (main - before.main) / count);
-    const status = readFileSync(`/proc/${this.#pid}/status`, 'latin1');
-    this.#add('100 msg/s: resident memory, MB', Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1000);
+  async runSteadyLoad(): Promise<Figures> {
+    const count = (seconds * 1000) / sendEveryMs;
+    const { main, all } = await this.#measure(count, () =>
+      exchange(this.#client, sendEveryMs, (sent) => sent === count),
+    );
+    return {
+      '100 msg/s: CPU of all threads, µs/msg': all,
+      '100 msg/s: CPU of the main thread, µs/msg': main,
+      '100 msg/s: resident memory, MB': sum(megabytesOf(this.#cluster)),
+    };
   }
 
   /** A producer and a consumer on the same kind of listener. */
-  async runFullSpeed(over: 'stream' | 'web-socket'): Promise<void> {
+  async runFullSpeed(over: 'stream' | 'web-socket'): Promise<Figures> {
     const open = (): Promise<NumberedClient> => NumberedClient.open(this.#cluster, this.#cluster.nodes[0]!, over);
-    const [producer, consumer] = [await open(), await open()];
+    const producer = await open();
+    const consumer = await open();
     await consumer.ask('SUBSCRIBE\nid:0\ndestination:/queue/fast');
-    const [before, startMs] = [readCpu(this.#pid), performance.now()];
-    await producer.produce('/queue/fast', messages, 1000);
-    await until('the messages', () => consumer.numbers.length >= messages);
-    const [{ main, all }, tookMs] = [readCpu(this.#pid), performance.now() - startMs];
-    const kind = over === 'stream' ? (plain ? 'stomp' : 'stomps') : plain ? 'ws' : 'wss';
-    this.#add(`${kind} at full speed: CPU of the main thread, µs/msg`, (main - before.main) / messages);
-    this.#add(`${kind} at full speed: CPU of all threads, µs/msg`, (all - before.all) / messages);
-    this.#add(`${kind} at full speed: msg/s`, (messages * 1000) / tookMs);
+    const { main, all, perSecond } = await this.#measure(messages, async () => {
+      await producer.produce('/queue/fast', messages, 1000);
+      await until('the messages', () => consumer.numbers.length >= messages);
+    });
     for (const client of [producer, consumer]) await client.ask('DISCONNECT');
+    const kind = over === 'stream' ? (plain ? 'stomp' : 'stomps') : plain ? 'ws' : 'wss';
+    return {
+      [`${kind} at full speed: CPU of the main thread, µs/msg`]: main,
+      [`${kind} at full speed: CPU of all threads, µs/msg`]: all,
+      [`${kind} at full speed: msg/s`]: perSecond,
+    };
   }
 
-  async runCrowd(): Promise<void> {
+  async runCrowd(): Promise<Figures> {
     const { nodes, ca } = this.#cluster;
     const workerData: Crowd = { port: nodes[0]!.stompPort, ca, clients, connectFrame };
-    const crowd = new Worker(new URL('../shared/crowd-worker.js', import.meta.url), { workerData });
-    const before = readCpu(this.#pid);
-    let isConnected = false;
-    const receipts = exchange(this.#client, sendEveryMs, () => isConnected);
-    await once(crowd, 'message');
-    isConnected = true;
-    const times = await receipts;
-    const mainMicros = readCpu(this.#pid).main - before.main;
-    this.#add(`${clients} clients at once: CPU of the main thread, µs/client`, mainMicros / clients);
-    this.#add(`${clients} clients at once: receipts p99 of another client, ms`, percentile(times, 0.99));
+    const crowd = new Worker(new URL('../bench/crowd-worker.js', import.meta.url), { workerData });
+    const exchangeUntilConnected = async (): Promise<readonly number[]> => {
+      let isConnected = false;
+      const receipts = exchange(this.#client, sendEveryMs, () => isConnected);
+      await once(crowd, 'message');
+      isConnected = true;
+      return receipts;
+    };
+    const { result: times, cpuMs } = await cpuDuring(nodes, exchangeUntilConnected, 'main');
     await crowd.terminate();
     await exchange(this.#client, sendEveryMs, (sent) => sent === 100);
+    return {
+      [`${clients} clients at once: CPU of the main thread, µs/client`]: microsPerMessage(cpuMs, clients),
+      [`${clients} clients at once: receipts p99 of another client, ms`]: quantile(times, 0.99),
+    };
   }
 
-  #add(name: string, value: number): void {
-    this.figures.set(name, [...(this.figures.get(name) ?? []), value]);
+  /** Returns the rate, and the microseconds for each message of the main thread and of all threads. */
+  async #measure(count: number, work: () => Promise<unknown>): Promise<Record<'main' | 'all' | 'perSecond', number>> {
+    const { nodes } = this.#cluster;
+    const all = await cpuDuring(nodes, () => cpuDuring(nodes, work, 'main'), 'threads');
+    const main = all.result;
+    return {
+      main: microsPerMessage(main.cpuMs, count),
+      all: microsPerMessage(all.cpuMs, count),
+      perSecond: count / main.seconds,
+    };
   }
 }
 
-const withNode = (count: number, use: (subject: Subject) => Promise<void>): Promise<void> =>
-  withCluster({ nodes: 1, secured: !plain, flags: ['--client-threads', String(count)] }, async (cluster) =>
-    use(await Subject.warmUp(cluster)),
+const loads = [(subject: Subject) => subject.runSteadyLoad()];
+if (messages > 0)
+  loads.push(
+    (subject) => subject.runFullSpeed('stream'),
+    (subject) => subject.runFullSpeed('web-socket'),
   );
+if (clients > 0) loads.push((subject) => subject.runCrowd());
 
-await withNode(0, (without) =>
-  withNode(threads, async (threaded) => {
-    const both = [without, threaded];
-    for (let run = 0; run < runs; run++) for (const subject of both) await subject.runSteadyLoad();
-    for (const over of ['stream', 'web-socket'] as const)
-      for (let run = 0; run < runs && messages > 0; run++) for (const subject of both) await subject.runFullSpeed(over);
-    for (let run = 0; run < runs && clients > 0; run++) for (const subject of both) await subject.runCrowd();
-    print(`${'clientThreads'.padEnd(62)}${'0'.padStart(6)}${String(threads).padStart(6)}`);
-    for (const name of without.figures.keys()) {
-      const medians = both.map(({ figures }) => percentile(figures.get(name)!, 0.5).toFixed(0).padStart(6));
-      print(`${name.padEnd(62)}${medians.join('')}`);
-    }
-  }),
-);
+await withBrokers(async (keep) => {
+  const subjects: Subject[] = [];
+  for (const count of [0, threads]) {
+    const cluster = await keep(startCluster({ nodes: 1, secured: !plain, flags: ['--client-threads', String(count)] }));
+    subjects.push(await Subject.warmUp(cluster));
+  }
+  const rows: (readonly string[])[] = [];
+  for (const measure of loads) {
+    const columns = [...(await takeTurns(subjects, { runs, measure })).values()];
+    for (const name of Object.keys(columns[0]![0] ?? {}))
+      rows.push([name, ...columns.map((all) => medianOf(all, (figures) => figures[name]!).toFixed(0))]);
+  }
+  print(formatTable(['clientThreads', '0', String(threads)], rows));
+});

@@ -8,9 +8,9 @@ import { endure } from '../endurance/endure.ts';
 import type { Round } from '../endurance/endure.ts';
 import { judgeRounds } from '../endurance/judge-rounds.ts';
 import { fillingChurn } from '../endurance/name-churn.ts';
+import { formatTable } from '../harness/table.ts';
 import { measurement } from '../measurements.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
-import { Table } from '../shared/table.ts';
 
 const { minutes, messages, node, rounds, read } = measurement('endurance')
   .option('--minutes <n>', 'length of the run', wholeNumber, 120)
@@ -62,41 +62,16 @@ const all = readFileSync(file, 'utf8')
   .trim()
   .split('\n')
   .map((line) => JSON.parse(line) as Round);
-const table = new Table(
-  [
-    ...([
-      ['quantity', 26],
-      ['node', 6],
-      ['verdict', 7],
-    ] as const),
-    ...([
-      ['median', 8],
-      ['most', 8],
-      ['per hour', 8],
-      ['99 % interval', 17],
-      ['tolerated', 9],
-    ] as const),
-  ],
-  3,
-);
-print(table.head());
-for (const { quantity, node, verdict, median, most, trend, tolerance } of judgeRounds(all)) {
-  const figure = (value: number): string => value.toFixed(2);
+const judged = judgeRounds(all);
+const figure = (value: number): string => value.toFixed(2);
+const rows = judged.map(({ quantity, node, verdict, median, most, trend, tolerance }) => {
   const interval = `${figure(trend.atLeast)} to ${figure(trend.atMost)}`;
-  print(
-    table.row([
-      quantity,
-      node,
-      verdict,
-      figure(median),
-      figure(most),
-      figure(trend.perHour),
-      interval,
-      figure(tolerance),
-    ]),
-  );
-  if (verdict === 'grows') process.exitCode = 1;
-}
+  return [quantity, node, verdict, ...[median, most, trend.perHour].map(figure), interval, figure(tolerance)];
+});
+print(
+  formatTable(['quantity', 'node', 'verdict', 'median', 'most', 'per hour', '99 % interval', 'tolerated'], rows, 3),
+);
+if (judged.some(({ verdict }) => verdict === 'grows')) process.exitCode = 1;
 const peak = Math.max(...all.flatMap(({ nodes }) => Object.values(nodes).map(({ residentBytes }) => residentBytes)));
 if (peak > memoryBytesMax) {
   print(`a node used ${Math.round(peak / 1024 / 1024)} MiB of memory`);

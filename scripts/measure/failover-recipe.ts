@@ -2,9 +2,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import { enterOwnNetwork, FailoverRecipe } from '@lockstep/test/harness';
 
+import { median } from '../harness/statistics.ts';
 import { measurement } from '../measurements.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
-import { median } from '../shared/statistics.ts';
 
 const waitMsMax = 6000;
 const tickMs = 100;

@@ -4,11 +4,11 @@ import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 
 import { Prober } from '../failover/prober.ts';
 import { Receipts } from '../failover/receipts.ts';
+import { withCluster } from '../harness/brokers.ts';
+import { launchOf } from '../harness/revisions.ts';
+import { quantile } from '../harness/statistics.ts';
 import { measurement } from '../measurements.ts';
-import { withCluster } from '../shared/clusters.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
-import { buildRevision } from '../shared/revisions.ts';
-import { quantile } from '../shared/statistics.ts';
 
 const modes = ['kill', 'stop', 'transfer', 'term', 'follower'] as const;
 type Mode = (typeof modes)[number];
@@ -109,7 +109,7 @@ function summary(times: readonly number[]): Record<string, number> {
   return { rounds: times.length, minMs: at(0), medianMs: at(0.5), p90Ms: at(0.9), p99Ms: at(0.99), maxMs: at(1) };
 }
 
-const launch = revision === undefined ? {} : { build: (await buildRevision(command, revision)).build };
+const launch = await launchOf(command, revision);
 
 for (const mode of modes.filter((known) => chosen === 'all' || chosen === known)) {
   const config = election === undefined ? '' : `cluster: { electionMs: ${election}ms }`;

@@ -2,9 +2,9 @@ import { measureGrowth } from '../growth/grow.ts';
 import type { Costs } from '../growth/grow.ts';
 import { bytesForOne, judgeGrowth } from '../growth/judge-growth.ts';
 import { things } from '../growth/things.ts';
+import { Table } from '../harness/table.ts';
 import { measurement } from '../measurements.ts';
 import { list, positiveNumber, print } from '../shared/command-line.ts';
-import { Table } from '../shared/table.ts';
 
 const program = measurement(
   'growth',

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 
 import { lineChart } from '../bench/charts/lines.ts';
 import { figure } from '../bench/charts/svg.ts';
+import { launchOf } from '../harness/revisions.ts';
+import { formatTable } from '../harness/table.ts';
 import { measureStar } from '../hub/measure-star.ts';
 import type { StarFigures } from '../hub/measure-star.ts';
 import { Star } from '../hub/star.ts';
 import { measurement } from '../measurements.ts';
 import { positiveNumber, print, wholeNumbers } from '../shared/command-line.ts';
-import { buildRevision } from '../shared/revisions.ts';
-import { Table } from '../shared/table.ts';
 
 const program = measurement(
   'hub',
@@ -55,7 +55,7 @@ interface Result {
 }
 
 async function measureAll(): Promise<readonly Result[]> {
-  const build = base === undefined ? {} : { build: (await buildRevision(program, base)).build };
+  const build = await launchOf(program, base);
   const sizes = [
     ...real.map((branches) => ({ branches, isSimulated: false })),
     ...simulated.map((branches) => ({ branches, isSimulated: true })),
@@ -75,12 +75,11 @@ async function measureAll(): Promise<readonly Result[]> {
 
 function printTable(results: readonly Result[]): void {
   const names = results.map(({ branches, isSimulated }) => `${branches} ${isSimulated ? 'simulated' : 'real'}`);
-  const table = new Table([['branches', 56], ...names.map((name) => [name, 8] as const)], 1);
-  print(table.head());
-  for (const [key, name] of Object.entries(rows)) {
+  const lines = Object.entries(rows).map(([key, name]) => {
     const values = results.map(({ figures }) => figures[key as keyof StarFigures]);
-    print(table.row([name, ...values.map((value) => (value === null ? '–' : figure(value)))]));
-  }
+    return [name, ...values.map((value) => (value === null ? '–' : figure(value)))];
+  });
+  print(formatTable(['branches', ...names], lines));
 }
 
 function drawCharts(results: readonly Result[], directory: string): void {

@@ -2,11 +2,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 
 import { buildCommit } from '@lockstep/test/harness';
 
+import { formatTable } from '../harness/table.ts';
 import { countInstructions } from '../instructions/count.ts';
 import { loads } from '../instructions/loads.ts';
 import { measurement } from '../measurements.ts';
 import { print } from '../shared/command-line.ts';
-import { Table } from '../shared/table.ts';
 
 const growthPercentMax = 25;
 
@@ -32,23 +32,15 @@ print(`building ${baseName}, and counting the instructions for a message; this t
 const baseBuild = await buildCommit(commit);
 const [before, after] = await Promise.all([countInstructions(baseBuild), countInstructions()]);
 
-const table = new Table(
-  [
-    ['load', 26],
-    [baseName, 10],
-    ['working tree', 0],
-    ['change', 8],
-  ],
-  1,
-);
-print(table.head());
+const rows: (readonly string[])[] = [];
 const slower: string[] = [];
 for (const [at, { name }] of loads.entries()) {
   const percent = (after[at]! / before[at]! - 1) * 100;
   const figures = [before[at]!, after[at]!].map((count) => Math.round(count).toLocaleString('en'));
-  print(table.row([name, ...figures, `${percent < 0 ? '' : '+'}${percent.toFixed(1)} %`]));
+  rows.push([name, ...figures, `${percent < 0 ? '' : '+'}${percent.toFixed(1)} %`]);
   if (percent > growthPercentMax) slower.push(name);
 }
+print(formatTable(['load', baseName, 'working tree', 'change'], rows));
 if (slower.length > 0) {
   print(`\nover ${growthPercentMax} % more instructions than in ${baseName}: ${slower.join('; ')}`);
   process.exitCode = 1;

@@ -1,8 +1,8 @@
 import { clientVersions, jmsEvents, jmsFailOver } from '@lockstep/test/chaos';
 
+import { measureScenario, printSummary } from '../harness/scenario-runs.ts';
 import { measurement } from '../measurements.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
-import { measureScenario, printSummary } from '../shared/scenario-runs.ts';
 
 const {
   rounds,

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 
-import { lockstep, ProcessCluster, ReceiptClient } from '@lockstep/test/harness';
+import { ProcessCluster, ReceiptClient } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
-import { frame, LoadClient, range } from '../growth/load-client.ts';
-import { askProbe, probeOptions } from '../growth/probe.ts';
+import { runCommand, startCluster, withBrokers } from '../harness/brokers.ts';
+import { frame, LoadClient, range } from '../harness/load-client.ts';
+import { askProbe, probeOptions } from '../harness/probe.ts';
 import { measurement } from '../measurements.ts';
-import { withCluster } from '../shared/clusters.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
 
 const { messages } = measurement(
@@ -46,27 +46,19 @@ async function printMemory(step: string, node: ProcessNode): Promise<void> {
   print(`${step}: ${heapMB} MB of heap, ${allMB} MB with buffers`);
 }
 
-async function run(...args: string[]): Promise<void> {
-  const { code, stderr } = await lockstep(...args);
-  if (code !== 0) throw new Error(stderr);
+async function restore(backup: string, cluster: ProcessCluster): Promise<void> {
+  const node = cluster.nodes[0]!;
+  await runCommand('restore', backup, '--data', node.data, '--node', node.id, '--yes');
+  cluster.revive(node);
+  await cluster.master();
+  await report('restored', node);
+  await sendAll(node);
+  await report('sent again', node);
 }
 
-async function restore(backup: string): Promise<void> {
-  const cluster = await ProcessCluster.prepare({ nodes: 1, launch: { nodeOptions: probeOptions } });
-  try {
-    const node = cluster.nodes[0]!;
-    await run('restore', backup, '--data', node.data, '--node', node.id, '--yes');
-    cluster.revive(node);
-    await cluster.master();
-    await report('restored', node);
-    await sendAll(node);
-    await report('sent again', node);
-  } finally {
-    await cluster.stop();
-  }
-}
-
-await withCluster({ nodes: 3, isPatient: true, launch: { nodeOptions: probeOptions } }, async (cluster) => {
+const launch = { nodeOptions: probeOptions };
+await withBrokers(async (keep) => {
+  const cluster = await keep(startCluster({ nodes: 3, isPatient: true, launch }));
   const master = await cluster.settled();
   await printMemory('empty', master);
   await sendAll(master);
@@ -77,6 +69,6 @@ await withCluster({ nodes: 3, isPatient: true, launch: { nodeOptions: probeOptio
   await sendAll(next);
   await report('sent again', next);
   const backup = join(cluster.directory, 'backup');
-  await run('backup', backup, '--admin', `http://127.0.0.1:${next.adminPort}`);
-  await restore(backup);
+  await runCommand('backup', backup, '--admin', `http://127.0.0.1:${next.adminPort}`);
+  await restore(backup, await keep(ProcessCluster.prepare({ nodes: 1, launch })));
 });

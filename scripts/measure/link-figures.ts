@@ -1,10 +1,6 @@
-import { setTimeout as pause } from 'node:timers/promises';
-
 import { RawClient } from '@lockstep/test/harness';
 
 import { measure } from '../bench/measure.ts';
-import { cpuOfNodes } from '../bench/processes.ts';
-import type { MeasuredNode } from '../bench/processes.ts';
 import type { Figures } from '../bench/measure.ts';
 import type { Scenario } from '../bench/scenario.ts';
 import { linkActiveMq, linkLockstep, linkRabbitMq } from '../bench/systems/linked-pairs.ts';
@@ -12,10 +8,15 @@ import { workingTree } from '../bench/systems/lockstep.ts';
 import { explainMissingPeers } from '../bench/systems/peers.ts';
 import type { System } from '../bench/systems/system.ts';
 import { WantedQueues } from '../bench/wanted-queues.ts';
+import { withBrokers } from '../harness/brokers.ts';
+import { idlePercents } from '../harness/processes.ts';
+import type { MeasuredNode } from '../harness/processes.ts';
+import { buildRevision } from '../harness/revisions.ts';
+import { medianOf } from '../harness/statistics.ts';
+import { formatTable } from '../harness/table.ts';
+import { takeTurns } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
-import { buildRevision } from '../shared/revisions.ts';
-import { median } from '../shared/statistics.ts';
 
 const program = measurement(
   'link-figures',
@@ -52,15 +53,6 @@ interface Pair {
   readonly far: Figures;
 }
 
-/** Returns the runs of each system. The systems take turns. */
-async function pairs(scenario: Scenario, systems: readonly System[]): Promise<ReadonlyMap<string, readonly Pair[]>> {
-  const all = new Map(systems.map(({ name }): [string, Pair[]] => [name, []]));
-  for (const system of systems) await measurePair(scenario, system);
-  for (let run = 0; run < runs; run++)
-    for (const system of systems) all.get(system.name)!.push(await measurePair(scenario, system));
-  return all;
-}
-
 async function measurePair(scenario: Scenario, system: System): Promise<Pair> {
   const producers = system.nodes.slice(0, 1);
   const near = await measure(system, scenario, 'near', 1, seconds, { producers, consumers: producers });
@@ -70,22 +62,17 @@ async function measurePair(scenario: Scenario, system: System): Promise<Pair> {
 
 /** Compares the two figures of each pair, because other work on the machine affects both alike. */
 function printLoad(scenario: Scenario, system: string, all: readonly Pair[]): void {
-  const rate = (of: (pair: Pair) => Figures): string =>
-    median(all.map((pair) => of(pair).messagesPerSecond)).toLocaleString('en');
-  const cpu = (of: (pair: Pair) => Figures): string =>
-    median(all.map((pair) => of(pair).cpuMicrosPerMessage)).toFixed(1);
-  const p50 = (of: (pair: Pair) => Figures): string => median(all.map((pair) => of(pair).endToEndMs.p50)).toFixed(2);
-  const share = median(all.map(({ near, far }) => far.messagesPerSecond / near.messagesPerSecond));
-  const added = median(all.map(({ near, far }) => far.endToEndMs.p50 - near.endToEndMs.p50));
-  const cost = median(all.map(({ near, far }) => far.cpuMicrosPerMessage / near.cpuMicrosPerMessage));
+  const share = medianOf(all, ({ near, far }) => far.messagesPerSecond / near.messagesPerSecond);
+  const added = medianOf(all, ({ near, far }) => far.endToEndMs.p50 - near.endToEndMs.p50);
+  const cost = medianOf(all, ({ near, far }) => far.cpuMicrosPerMessage / near.cpuMicrosPerMessage);
+  const rows = (['near', 'far'] as const).map((where) => [
+    where,
+    medianOf(all, (pair) => pair[where].messagesPerSecond).toLocaleString('en'),
+    medianOf(all, (pair) => pair[where].cpuMicrosPerMessage).toFixed(1),
+    medianOf(all, (pair) => pair[where].endToEndMs.p50).toFixed(2),
+  ]);
   print(`\n${system}, ${scenario.name}: ${scenario.what}`);
-  for (const [where, of] of [
-    ['near', (pair: Pair) => pair.near],
-    ['far', (pair: Pair) => pair.far],
-  ] as const)
-    print(
-      `  ${where.padEnd(5)} ${rate(of).padStart(7)} msg/s  ${cpu(of).padStart(6)} µs of CPU a message  end-to-end ${p50(of)} ms`,
-    );
+  print(formatTable(['consumer', 'msg/s', 'CPU µs/msg', 'end-to-end p50 ms'], rows));
   print(
     scenario.rate === 0
       ? `  far/near: ${Math.round(share * 100)} % of the rate, ${cost.toFixed(1)} times the CPU time`
@@ -93,26 +80,18 @@ function printLoad(scenario: Scenario, system: string, all: readonly Pair[]): vo
   );
 }
 
-/** Per cent of a core that each node uses. */
-async function idleShares(nodes: readonly MeasuredNode[]): Promise<readonly number[]> {
-  const before = await cpuOfNodes({ nodes });
-  await pause(seconds * 2000);
-  const after = await cpuOfNodes({ nodes });
-  return after.map((cpu, i) => ((cpu - before[i]!) * 100) / (seconds * 2));
-}
-
 async function idle(near: MeasuredNode, far: MeasuredNode): Promise<ReadonlyMap<string, readonly number[]>> {
   const nodes = [near, far];
   const shares = new Map<string, readonly number[]>();
-  shares.set('no consumers beyond the link', await idleShares(nodes));
+  shares.set('no consumers beyond the link', await idlePercents(nodes, seconds * 2));
   const consumer = await RawClient.connected(far.stompPort);
   const wanted = new WantedQueues(consumer, queues);
   const publisher = await RawClient.connected(near.stompPort);
   publisher.say(`SEND\ndestination:${wanted.name}\n\nis it known?\0`);
   await consumer.frame('MESSAGE');
-  shares.set(`consumers of ${queues} queues beyond the link`, await idleShares(nodes));
+  shares.set(`consumers of ${queues} queues beyond the link`, await idlePercents(nodes, seconds * 2));
   const end = wanted.change(changes);
-  shares.set(`${changes} of them change their queue each second`, await idleShares(nodes));
+  shares.set(`${changes} of them change their queue each second`, await idlePercents(nodes, seconds * 2));
   end();
   consumer.drop();
   publisher.drop();
@@ -124,10 +103,10 @@ if (base !== undefined) {
   const { build } = await buildRevision(program, base);
   builds.push({ product: `Lockstep ${base}`, program: build });
 }
-const own: System[] = [];
-const others: System[] = [];
-try {
-  for (const build of builds) own.push(await linkLockstep(build));
+await withBrokers(async (keep) => {
+  const own: System[] = [];
+  const others: System[] = [];
+  for (const build of builds) own.push(await keep(linkLockstep(build)));
   const [near, far] = own[0]!.nodes;
   const figures: Record<string, unknown> = {};
   if (!json) print(`medians of ${runs} runs of ${seconds} s; CPU of both brokers`);
@@ -140,17 +119,16 @@ try {
     }
   }
   const compare = async (scenario: Scenario, systems: readonly System[]): Promise<void> => {
-    const bySystem = await pairs(scenario, systems);
-    figures[scenario.name] = Object.fromEntries(bySystem);
-    if (!json) for (const [system, all] of bySystem) printLoad(scenario, system, all);
+    const run = (system: System): Promise<Pair> => measurePair(scenario, system);
+    const results = await takeTurns(systems, { runs, warmUp: run, measure: run });
+    figures[scenario.name] = Object.fromEntries(Array.from(results, ([{ name }, all]) => [name, all]));
+    if (!json) for (const [{ name }, all] of results) printLoad(scenario, name, all);
   };
   if (only !== 'idle' && peers) {
-    others.push(await linkActiveMq());
-    others.push(await linkRabbitMq(`bench-${throughput.name}-far`));
+    others.push(await keep(linkActiveMq()));
+    others.push(await keep(linkRabbitMq(`bench-${throughput.name}-far`)));
   }
   if (only !== 'idle') await compare(throughput, [...own, ...others]);
   if (only === undefined || only === 'load') await compare(latency, own);
   if (json) print(JSON.stringify(figures));
-} finally {
-  await Promise.all([...own, ...others].map(({ stop }) => stop()));
-}
+});

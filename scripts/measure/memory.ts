@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { things } from '../growth/things.ts';
+import { Table } from '../harness/table.ts';
 import { measurement } from '../measurements.ts';
 import { growths, situations } from '../memory/loads.ts';
 import { pairs, runPair } from '../memory/pairs.ts';
@@ -8,7 +9,6 @@ import { transports } from '../memory/stage.ts';
 import type { Transport } from '../memory/stage.ts';
 import { runTrial } from '../memory/trial.ts';
 import { list, print, wholeNumber, wholeNumbers } from '../shared/command-line.ts';
-import { Table } from '../shared/table.ts';
 
 const loads = { ...situations, ...growths };
 const groups: Readonly<Record<string, readonly string[]>> = {

@@ -3,11 +3,12 @@ import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 import { measure } from '../bench/measure.ts';
 import type { Figures, Placement } from '../bench/measure.ts';
 import type { Scenario } from '../bench/scenario.ts';
+import { withCluster } from '../harness/brokers.ts';
+import { medianOf } from '../harness/statistics.ts';
+import { formatTable } from '../harness/table.ts';
+import { takeTurns } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
-import { withCluster } from '../shared/clusters.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
-import { median } from '../shared/statistics.ts';
-import { Table } from '../shared/table.ts';
 
 const { runs, seconds, rate, only, json } = measurement(
   'session-costs',
@@ -63,50 +64,43 @@ function cases(nodes: readonly ProcessNode[], master: ProcessNode): readonly Cas
   return [...(only === 'fan-out' ? [] : loads), ...(only === 'load' ? [] : fans)];
 }
 
-const table = new Table(
-  [
-    ['clients', 20],
-    ['msg/s', 9],
-    ['CPU µs/msg', 0],
-    ['cores of each node', 30],
-    ['receipt p50 / p99 ms', 0],
-  ],
-  1,
-);
-
-function row(name: string, all: readonly Figures[], nodes: readonly ProcessNode[], master: ProcessNode): string {
-  const of = (by: (figures: Figures) => number): number => median(all.map(by));
+function row(
+  name: string,
+  all: readonly Figures[],
+  nodes: readonly ProcessNode[],
+  master: ProcessNode,
+): readonly string[] {
+  const of = (by: (figures: Figures) => number): number => medianOf(all, by);
   const cores = nodes.map(
     (node, i) => `${node.id}${node === master ? '*' : ''} ${of((run) => run.cores[i] ?? 0).toFixed(2)}`,
   );
-  return table.row([
+  return [
     name,
     of((run) => run.messagesPerSecond).toLocaleString('en'),
     of((run) => run.cpuMicrosPerMessage).toFixed(1),
     cores.join('  '),
     `${of((run) => run.receiptMs.p50).toFixed(1)} / ${of((run) => run.receiptMs.p99).toFixed(1)}`,
-  ]);
+  ];
 }
 
 async function run(cluster: ProcessCluster): Promise<void> {
   const { nodes } = cluster;
   const master = await cluster.settled();
   const all = cases(nodes, master);
-  const figures = new Map<string, Figures[]>(all.map(({ name }) => [name, []]));
-  for (const { name, scenario, at } of all) await measure(cluster, scenario, `warm-up-${name[0]}`, 0, 2, at);
-  for (let i = 0; i < runs; i++) {
-    for (const [j, { name, scenario, at }] of all.entries())
-      figures.get(name)!.push(await measure(cluster, scenario, `${i}-${j}`, 1, seconds, at));
-  }
+  const results = await takeTurns(all, {
+    runs,
+    warmUp: ({ name, scenario, at }) => measure(cluster, scenario, `warm-up-${name[0]}`, 0, 2, at),
+    measure: (one, run) => measure(cluster, one.scenario, `${run}-${all.indexOf(one)}`, 1, seconds, one.at),
+  });
   if ((await cluster.settled()) !== master) throw new Error('another node has become the master meanwhile');
   if (json) {
-    print(JSON.stringify(Object.fromEntries(figures)));
+    print(JSON.stringify(Object.fromEntries(Array.from(results, ([{ name }, figures]) => [name, figures]))));
     return;
   }
   for (const { what } of new Set(all.map(({ scenario }) => scenario))) print(what);
   print(`medians of ${runs} runs of ${seconds} s; * the master; CPU time of all nodes per message delivered\n`);
-  print(table.head());
-  for (const { name } of all) print(row(name, figures.get(name)!, nodes, master));
+  const rows = Array.from(results, ([{ name }, figures]) => row(name, figures, nodes, master));
+  print(formatTable(['clients', 'msg/s', 'CPU µs/msg', 'cores of each node', 'receipt p50 / p99 ms'], rows));
 }
 
 await withCluster({}, run);

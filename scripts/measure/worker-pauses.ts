@@ -1,15 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { AckingWorker, Network, ProcessCluster, RawClient, until } from '@lockstep/test/harness';
+import { AckingWorker, Network, RawClient, until } from '@lockstep/test/harness';
 
-import type { MeasuredNode } from '../bench/processes.ts';
 import { lockstepDialect } from '../bench/scenario.ts';
 import type { Dialect } from '../bench/scenario.ts';
 import { explainMissingPeers, rabbitMq } from '../bench/systems/peers.ts';
+import { startCluster, withBrokers } from '../harness/brokers.ts';
+import type { Stoppable } from '../harness/brokers.ts';
+import type { MeasuredNode } from '../harness/processes.ts';
+import { launchOf } from '../harness/revisions.ts';
+import { median } from '../harness/statistics.ts';
+import { repeat } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
-import { buildRevision } from '../shared/revisions.ts';
-import { median } from '../shared/statistics.ts';
 
 const loads = ['steady', 'backlog', 'durable', 'kill', 'branch', 'hub'] as const;
 type Load = (typeof loads)[number];
@@ -34,7 +37,7 @@ hub      the three nodes have the workers, and the producer's broker reaches the
 const { rounds, load: chosen, rabbitmq, revision } = command.opts();
 const missingPeers = rabbitmq ? explainMissingPeers() : null;
 if (missingPeers !== null) command.error(`error: RabbitMQ is missing: ${missingPeers}`);
-const launch = revision === undefined ? {} : { build: (await buildRevision(command, revision)).build };
+const launch = await launchOf(command, revision);
 
 const backlog = 20_000;
 const tickMs = 10;
@@ -42,17 +45,16 @@ const tickMs = 10;
 const lastDeliveriesMs = 250;
 
 /** Running brokers, and the places of the clients. */
-interface Stage {
+interface Stage extends Stoppable {
   readonly master: MeasuredNode;
   readonly producer: MeasuredNode;
   /** The first worker's node comes first, because RabbitMQ makes it the leader of the queue. */
   readonly workers: readonly MeasuredNode[];
   readonly dialect: Dialect;
-  readonly stop: () => Promise<void>;
 }
 
-async function startCluster(): Promise<Stage> {
-  const cluster = await ProcessCluster.start({ hasDefaultElection: true, launch });
+async function startLockstep(): Promise<Stage> {
+  const cluster = await startCluster({ launch });
   const master = await cluster.settled();
   const slaves = cluster.nodes.filter((node) => node !== master);
   const stop = async (): Promise<void> => cluster.stop();
@@ -136,18 +138,10 @@ async function playRound(load: Load, stage: Stage): Promise<{ readonly pauseMs: 
 
 for (const load of loads.filter((known) => chosen === 'all' || chosen === known)) {
   if (rabbitmq && load !== 'steady' && load !== 'backlog') continue;
-  const pauses: number[] = [];
-  const marks: number[] = [];
-  for (let round = 0; round < rounds; round++) {
-    const isLinked = load === 'branch' || load === 'hub';
-    const stage = await (isLinked ? startNetwork(load) : rabbitmq ? startRabbitMq() : startCluster());
-    try {
-      const { pauseMs, marked } = await playRound(load, stage);
-      pauses.push(Math.round(pauseMs));
-      marks.push(marked);
-    } finally {
-      await stage.stop();
-    }
-  }
+  const isLinked = load === 'branch' || load === 'hub';
+  const start = (): Promise<Stage> => (isLinked ? startNetwork(load) : rabbitmq ? startRabbitMq() : startLockstep());
+  const results = await repeat(rounds, () => withBrokers(async (keep) => playRound(load, await keep(start()))));
+  const pauses = results.map(({ pauseMs }) => Math.round(pauseMs));
+  const marks = results.map(({ marked }) => marked);
   print(`${load}: median ${median(pauses)} ms (${pauses.join(' ')}), ${median(marks)} marked (${marks.join(' ')})`);
 }

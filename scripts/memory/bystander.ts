@@ -1,7 +1,7 @@
 /** The check of the law of progress in `pnpm measure memory`. */
 import { until } from '@lockstep/test/harness';
 
-import { frame } from '../growth/load-client.ts';
+import { frame } from '../harness/load-client.ts';
 import type { Stage, StageClient } from './stage.ts';
 
 /** The pause between a receipt and the next SEND. */

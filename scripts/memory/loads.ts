@@ -1,9 +1,9 @@
 /** The loads of `pnpm measure memory`. */
 import { until } from '@lockstep/test/harness';
 
-import { frame, range } from '../growth/load-client.ts';
 import { things } from '../growth/things.ts';
 import type { Thing } from '../growth/things.ts';
+import { frame, range } from '../harness/load-client.ts';
 import type { Stage, StageClient } from './stage.ts';
 
 export interface Outcome {

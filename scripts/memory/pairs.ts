@@ -1,5 +1,5 @@
 /** The pairs of `pnpm measure memory`: a flow of messages runs calm, and again beside a fault that takes memory. */
-import { frame, range } from '../growth/load-client.ts';
+import { frame, range } from '../harness/load-client.ts';
 import { acknowledgeAll, pause, received, send, subscribe } from './loads.ts';
 import type { Outcome } from './loads.ts';
 import type { Stage, StageClient } from './stage.ts';

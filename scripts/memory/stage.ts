@@ -1,10 +1,10 @@
 /** Nodes with a budget of memory, and the clients of one trial. Linux. */
-import { readFileSync } from 'node:fs';
 
 import { ClientSocket, until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
-import { frame } from '../growth/load-client.ts';
+import { frame } from '../harness/load-client.ts';
+import { memoryOf } from '../harness/processes.ts';
 
 export const transports = ['tcp', 'tls', 'ws', 'wss'] as const;
 export type Transport = (typeof transports)[number];
@@ -141,17 +141,12 @@ export class PeakMeter {
    */
   #sample(): void {
     for (const node of this.#nodes) {
-      const status = readStatus(node);
-      const bytesOf = (name: string): number => 1024 * Number(new RegExp(`${name}:\\s*(\\d+)`).exec(status)?.[1] ?? 0);
-      this.#peakBytes = Math.max(this.#peakBytes, bytesOf('RssAnon'), bytesOf('VmHWM') - bytesOf('RssFile'));
+      try {
+        const { anonymousBytes, peakBytes, fileBytes } = memoryOf(node);
+        this.#peakBytes = Math.max(this.#peakBytes, anonymousBytes, peakBytes - fileBytes);
+      } catch {
+        // The node is down.
+      }
     }
-  }
-}
-
-function readStatus({ process }: ProcessNode): string {
-  try {
-    return readFileSync(`/proc/${process?.pid}/status`, 'latin1');
-  } catch {
-    return '';
   }
 }

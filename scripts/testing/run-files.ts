@@ -77,7 +77,7 @@ export class ProcessRunner {
   }
 
   static async open(options: RunOptions): Promise<ProcessRunner> {
-    return new ProcessRunner(options, (await cpuSecondsOfChildren()) ?? 0);
+    return new ProcessRunner(options, cpuSecondsOfChildren() ?? 0);
   }
 
   /** A group of one file runs as the plain program that people start. */
@@ -146,7 +146,7 @@ export class ProcessRunner {
     this.#children.delete(child);
     const failure = code === 0 ? null : signal === null ? `exit code ${code}` : `ended by ${signal}`;
     // The system adds the CPU time of a child process to this sum when the child ends.
-    const cpu = (await cpuSecondsOfChildren()) ?? 0;
+    const cpu = cpuSecondsOfChildren() ?? 0;
     const cpuSeconds = cpu - this.#cpuCounted;
     this.#cpuCounted = cpu;
     return { output, errors, failure, ms: performance.now() - started, cpuSeconds };

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { medianOf } from '../../harness/statistics.ts';
 import type { Figures } from '../measure.ts';
-import { medianOf } from '../results.ts';
 import type { FlowResult, Report, Result } from '../results.ts';
 import { curves, hasFixedRate } from '../scenarios.ts';
 import { barChart } from './bars.ts';

@@ -1,5 +1,5 @@
-import { median } from '../../shared/statistics.ts';
-import { Table } from '../../shared/table.ts';
+import { medianOf } from '../../harness/statistics.ts';
+import { Table } from '../../harness/table.ts';
 import type { JobFigures, JobsResult, Result } from '../results.ts';
 
 /**
@@ -17,7 +17,7 @@ const rows: readonly (readonly [text: string, figure: keyof JobFigures, nodes: n
 
 /** The median of one figure of all runs. */
 export function medianOfJobs({ runs }: JobsResult, figure: keyof JobFigures): number {
-  return median(runs.map((run) => run[figure]));
+  return medianOf(runs, (run) => run[figure]);
 }
 
 /** A table with a column for each build of Lockstep; nothing if the scenario `jobs` has not run. */

@@ -1,18 +1,18 @@
 /** The servers of the scenario `jobs`. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-import { killChild, spawnServer } from '@lockstep/test/compatibility';
+import { spawnServer } from '@lockstep/test/compatibility';
 import { freePorts, until } from '@lockstep/test/harness';
 
+import { startPeer } from '../../harness/brokers.ts';
+import type { Stoppable } from '../../harness/brokers.ts';
+import type { Measured } from '../../harness/processes.ts';
 import { lockstep, workingTree } from '../systems/lockstep.ts';
 import type { LockstepBuild } from '../systems/lockstep.ts';
-import type { Measured } from '../processes.ts';
 import type { JobClient } from './job-clients.ts';
 
 /** The peers' clients are not dependencies of this repository: the first run installs them. */
@@ -23,9 +23,7 @@ const peerClients = {
   '@nats-io/jetstream': '3.4.0',
 };
 
-export interface JobServer extends Measured {
-  readonly stop: () => Promise<void>;
-}
+export type JobServer = Measured & Stoppable;
 
 export interface JobSystem {
   /** Without the number of nodes. */
@@ -110,23 +108,14 @@ async function startServers(
   ready: RegExp,
   argumentsOf: (port: number, directory: string, index: number) => readonly string[],
 ): Promise<JobServer> {
-  const root = await mkdtemp(join(tmpdir(), `bench-${command}-`));
-  const directories = ports.map((port) => join(root, String(port)));
-  const children: ChildProcess[] = [];
-  const stop = async (): Promise<void> => {
-    await Promise.all(children.map(killChild));
-    await rm(root, { recursive: true, force: true });
-  };
-  try {
+  return startPeer(command, async (root, children) => {
+    const directories = ports.map((port) => join(root, String(port)));
     for (const [i, directory] of directories.entries()) {
       await mkdir(directory);
       children.push(await spawnServer(command, argumentsOf(ports[i]!, directory, i), {}, directory));
     }
     for (const directory of directories)
       await until(`${command} to start`, async () => ready.test(await readFile(join(directory, 'output'), 'utf8')));
-  } catch (error) {
-    await stop();
-    throw error;
-  }
-  return { nodes: ports.map((stompPort, i) => ({ stompPort, process: children[i]! })), stop };
+    return { nodes: ports.map((stompPort, i) => ({ stompPort, process: children[i]! })) };
+  });
 }

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { cpuSeconds } from '../processes.ts';
+import { cpuDuring, microsPerMessage } from '../../harness/processes.ts';
 import type { JobFigures } from '../results.ts';
 import { openJobQueue, openJobs } from './job-clients.ts';
 import type { JobQueue } from './job-clients.ts';
@@ -41,27 +41,22 @@ async function sendInTurn(): Promise<void> {
   }
 }
 
-async function readCounters(): Promise<Record<'seconds' | 'jobs' | 'server' | 'client', number>> {
-  const server = await cpuSeconds({ nodes });
-  const { user, system } = process.cpuUsage();
-  return { seconds: performance.now() / 1000, jobs: done, server, client: (user + system) / 1e6 };
-}
-
 const senders = Promise.all(Array.from({ length: openJobs }, sendInTurn));
 await pause(run.warmUpSeconds * 1000);
-const before = await readCounters();
-await pause(run.seconds * 1000);
-const after = await readCounters();
+const doneBefore = done;
+const ownBefore = process.cpuUsage();
+const { cpuMs, seconds } = await cpuDuring(nodes, () => pause(run.seconds * 1000));
+const own = process.cpuUsage(ownBefore);
+const jobs = Math.max(1, done - doneBefore);
 isOver = true;
 await senders;
 // A run counts only if every job has been done, which also leaves no work for the next one.
 wakeAt = 0;
 if (done < sent) await untilWorked();
 
-const jobs = Math.max(1, after.jobs - before.jobs);
 const figures: JobFigures = {
-  jobsPerSecond: jobs / (after.seconds - before.seconds),
-  serverMicros: ((after.server - before.server) * 1e6) / jobs,
-  clientMicros: ((after.client - before.client) * 1e6) / jobs,
+  jobsPerSecond: jobs / seconds,
+  serverMicros: microsPerMessage(cpuMs, jobs),
+  clientMicros: (own.user + own.system) / jobs,
 };
 process.send!(figures, () => process.exit(0));

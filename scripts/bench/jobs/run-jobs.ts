@@ -1,8 +1,11 @@
 import { once } from 'node:events';
 
+import { withBrokers } from '../../harness/brokers.ts';
+import { untilCalm } from '../../harness/processes.ts';
+import { takeTurns } from '../../harness/turns.ts';
 import type { JobFigures, JobsResult } from '../results.ts';
 import { forkLoad } from '../run-load.ts';
-import { attempt, untilCalm } from '../run.ts';
+import { attempt } from '../run.ts';
 import type { RunOptions } from '../run.ts';
 import type { JobServer, JobSystem } from './job-systems.ts';
 import type { JobRun } from './jobs-worker.ts';
@@ -15,24 +18,23 @@ const warmUpSeconds = { first: 4, later: 2 };
  * turns.
  */
 export async function runJobsOn(systems: readonly JobSystem[], options: RunOptions): Promise<void> {
-  const started = new Map<JobSystem, JobServer>();
-  try {
-    for (const system of systems)
-      for (const server of await attempt(`${system.product}, start`, options, system.start))
-        started.set(system, server);
-    const figures = new Map([...started.keys()].map((system) => [system, [] as JobFigures[]]));
-    for (let i = 0; i < options.runs; i++) {
-      for (const [system, runs] of figures) {
-        if (runs.length < i) continue;
-        await untilCalm([...started.values()]);
-        const measuring = async (): Promise<JobFigures> => runOnce(system, started.get(system)!, i, options.seconds);
-        runs.push(...(await attempt(`${system.product}, jobs`, options, measuring)));
-      }
+  await withBrokers(async (keep) => {
+    const servers = new Map<JobSystem, JobServer>();
+    for (const system of systems) {
+      const server = await attempt(`${system.product}, start`, options, () => keep(system.start()));
+      if (server !== null) servers.set(system, server);
     }
-    for (const [system, runs] of figures) if (runs.length > 0) options.onResult(toResult(system, runs));
-  } finally {
-    await Promise.all([...started.values()].map(async ({ stop }) => stop()));
-  }
+    const results = await takeTurns([...servers.keys()], {
+      runs: options.runs,
+      measure: async (system, run) => {
+        await untilCalm([...servers.values()]);
+        return attempt(`${system.product}, jobs`, options, () =>
+          runOnce(system, servers.get(system)!, run, options.seconds),
+        );
+      },
+    });
+    for (const [system, runs] of results) if (runs.length > 0) options.onResult(toResult(system, runs));
+  });
 }
 
 function toResult({ product, nodes, client }: JobSystem, runs: readonly JobFigures[]): JobsResult {

@@ -1,12 +1,9 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import {
-  killChild,
   rabbitMqEnvironment,
   rabbitMqProgram,
   spawnActiveMq,
@@ -16,6 +13,8 @@ import {
 } from '@lockstep/test/compatibility';
 import { Authority, freePorts, RawClient, until } from '@lockstep/test/harness';
 
+import { startPeer } from '../../harness/brokers.ts';
+import type { MeasuredNode } from '../../harness/processes.ts';
 import type { System, SystemPlan, WebSockets } from './system.ts';
 
 const version = 4 as const;
@@ -84,56 +83,47 @@ export async function startRabbitMq(
   type: QueueType,
   { hasWebStomp = false, amqpPort }: RabbitMqExtras = {},
 ): Promise<RabbitMqSystem> {
-  const directory = await mkdtemp(join(tmpdir(), 'bench-rabbitmq-'));
-  const webSockets = hasWebStomp ? await prepareWebStomp(directory) : undefined;
-  const [mapper = 0, ...ports] = await freePorts(1 + count * 2);
-  const names = Array.from({ length: count }, (_, i) => `bench${i}-${mapper}@localhost`);
-  // The first node is told of no others, because it would wait for them.
-  const joining = (node: string): string => `cluster_formation.peer_discovery_backend = classic_config
+  return startPeer('rabbitmq', async (directory, children) => {
+    const webSockets = hasWebStomp ? await prepareWebStomp(directory) : undefined;
+    const [mapper = 0, ...ports] = await freePorts(1 + count * 2);
+    const names = Array.from({ length: count }, (_, i) => `bench${i}-${mapper}@localhost`);
+    // The first node is told of no others, because it would wait for them.
+    const joining = (node: string): string => `cluster_formation.peer_discovery_backend = classic_config
 cluster_formation.classic_config.nodes.1 = ${names[0]}
 cluster_formation.classic_config.nodes.2 = ${node}
 `;
-  const plans = names.map((node, i) => ({
-    node,
-    directory: join(directory, String(i)),
-    home: directory,
-    mapper,
-    version,
-    port: ports[i * 2]!,
-    distribution: ports[i * 2 + 1]!,
-    settings: i === 0 ? (webSockets?.settings ?? '') : joining(node),
-    plugins: hasWebStomp ? ['rabbitmq_web_stomp'] : [],
-    ...(amqpPort !== undefined && { amqpPort, plugins: ['rabbitmq_shovel'] }),
-  }));
-  const env = { ...process.env, ...rabbitMqEnvironment(plans[0]!) };
-  const control = (...args: readonly string[]): Promise<unknown> =>
-    promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), args, { env });
-  const portMapper = await spawnPortMapper(mapper, directory);
-  const running: Awaited<ReturnType<typeof spawnRabbitMq>>[] = [];
-  const stop = async (): Promise<void> => {
-    await Promise.all(running.map(killChild));
-    await killChild(portMapper);
-    await rm(directory, { recursive: true, force: true });
-  };
-  try {
+    const plans = names.map((node, i) => ({
+      node,
+      directory: join(directory, String(i)),
+      home: directory,
+      mapper,
+      version,
+      port: ports[i * 2]!,
+      distribution: ports[i * 2 + 1]!,
+      settings: i === 0 ? (webSockets?.settings ?? '') : joining(node),
+      plugins: hasWebStomp ? ['rabbitmq_web_stomp'] : [],
+      ...(amqpPort !== undefined && { amqpPort, plugins: ['rabbitmq_shovel'] }),
+    }));
+    const env = { ...process.env, ...rabbitMqEnvironment(plans[0]!) };
+    const control = (...args: readonly string[]): Promise<unknown> =>
+      promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), args, { env });
+    children.push(await spawnPortMapper(mapper, directory));
+    const nodes: MeasuredNode[] = [];
     // The first node must found the cluster and create the shared secret.
     for (const plan of plans) {
       const broker = await spawnRabbitMq(plan);
-      running.push(broker);
+      children.push(broker);
+      nodes.push({ stompPort: plan.port, process: broker });
       await untilConnects(broker, plan.port, `host:/\n${guest}`, plan.directory);
     }
     if (count > 1) await control('-t', '60', 'await_online_nodes', `${count}`);
     if (webSockets !== undefined) await untilListens(webSockets.tlsPort);
-  } catch (error) {
-    await stop();
-    throw error;
-  }
-  const nodes = plans.map(({ port }, i) => ({ stompPort: port, process: running[i]! }));
-  const queue = type === 'classic' ? lasting : `x-queue-type:quorum\n${lasting}`;
-  const connect = `host:/\n${guest}`;
-  // RabbitMQ reads `persistent:false` as `durable:false`, and refuses the SEND to a durable queue.
-  const dialect = { connect, queue, volatile: '', prefetch: 'prefetch-count:100\n', makesQueuesFirst: true };
-  return { name, nodes, stop, dialect, webSockets, control };
+    const queue = type === 'classic' ? lasting : `x-queue-type:quorum\n${lasting}`;
+    const connect = `host:/\n${guest}`;
+    // RabbitMQ reads `persistent:false` as `durable:false`, and refuses the SEND to a durable queue.
+    const dialect = { connect, queue, volatile: '', prefetch: 'prefetch-count:100\n', makesQueuesFirst: true };
+    return { name, nodes, dialect, webSockets, control };
+  });
 }
 
 /** Plugins start one after the other. */
@@ -155,7 +145,6 @@ interface ActiveMqLink {
 }
 
 export async function startActiveMq(link?: ActiveMqLink): Promise<System> {
-  const directory = await mkdtemp(join(tmpdir(), 'bench-activemq-'));
   const [port = 0] = await freePorts(1);
   const connector = `<networkConnector uri="static:(tcp://127.0.0.1:${link?.to})" duplex="true"/>`;
   const elements = `${link?.to === undefined ? '' : `<networkConnectors>${connector}</networkConnectors>`}
@@ -170,17 +159,11 @@ export async function startActiveMq(link?: ActiveMqLink): Promise<System> {
     </transportConnectors>`;
   // A network learns of consumers from advisories.
   const attributes = `advisorySupport="${link !== undefined}"`;
-  const child = await spawnActiveMq({ name: `bench-${port}`, directory, attributes, elements, heapMebibytes: 1024 });
-  const stop = async (): Promise<void> => {
-    await killChild(child);
-    await rm(directory, { recursive: true, force: true });
-  };
-  try {
-    await untilConnects(child, port, 'host:localhost', directory);
-  } catch (error) {
-    await stop();
-    throw error;
-  }
   const dialect = { connect: 'host:localhost\n', queue: '', prefetch: 'activemq.prefetchSize:100\n' };
-  return { name: 'ActiveMQ', nodes: [{ stompPort: port, process: child }], stop, dialect };
+  return startPeer('activemq', async (directory, children) => {
+    const child = await spawnActiveMq({ name: `bench-${port}`, directory, attributes, elements, heapMebibytes: 1024 });
+    children.push(child);
+    await untilConnects(child, port, 'host:localhost', directory);
+    return { name: 'ActiveMQ', nodes: [{ stompPort: port, process: child }], dialect };
+  });
 }

@@ -1,4 +1,5 @@
-import type { Measured, MeasuredNode } from '../processes.ts';
+import type { Stoppable } from '../../harness/brokers.ts';
+import type { Measured, MeasuredNode } from '../../harness/processes.ts';
 import type { Dialect } from '../scenario.ts';
 
 export interface WebSockets {
@@ -9,7 +10,7 @@ export interface WebSockets {
 }
 
 /** A running broker of any product, on loopback. */
-export interface System extends Measured {
+export interface System extends Measured, Stoppable {
   readonly name: string;
   readonly dialect: Dialect;
   /** Finds a node that is not the master, if the broker has one and tells it. */
@@ -18,8 +19,6 @@ export interface System extends Measured {
   readonly master?: () => Promise<MeasuredNode>;
   /** The listeners for browsers at its first node, if it has any. */
   readonly webSockets?: WebSockets | undefined;
-  /** Stops the broker and removes its data. */
-  readonly stop: () => Promise<void>;
 }
 
 /** A broker that can be started. */

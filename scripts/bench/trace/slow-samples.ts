@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { Table } from '../../shared/table.ts';
+import { Table } from '../../harness/table.ts';
 import type { TraceEvent, TraceKind } from './trace-file.ts';
 
 export interface TracedProcess {

@@ -1,7 +1,7 @@
 import { conduct, listCounts, summarize } from '@lockstep/test/chaos';
 import type { RunSummary, Scenario } from '@lockstep/test/chaos';
 
-import { print } from './command-line.ts';
+import { print } from '../shared/command-line.ts';
 
 /** Runs a scenario for a measurement. If a rule is broken, the exit code is 1, and logs, data and history stay. */
 export async function measureScenario(
