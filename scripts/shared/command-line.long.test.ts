@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import t from 'tap';
 
-import { wholeNumber, wholeNumbers } from './command-line.ts';
+import { addProgram, commandOf, wholeNumber, wholeNumbers } from './command-line.ts';
 
 interface Ended {
   readonly code: number | null;
@@ -41,6 +42,15 @@ t.test('an invalid name, option or value ends `pnpm measure` with exit code 2 an
   });
   const refused = { code: 2, out: '', err: /^error: option '--warm-up <seconds>' argument '1y' is invalid/ };
   t.match(measure('jms', '--warm-up', '1y'), refused);
+});
+
+t.test('a subcommand has the arguments with which it can start itself again', async (t) => {
+  const file = join(t.testdir({ 'part.mjs': '' }), 'part.mjs');
+  t.intercept(process, 'argv', { value: ['node', 'whole.js', 'part', '--rounds', '1'] });
+  const command = commandOf('whole', '');
+  addProgram(command, 'part', '', pathToFileURL(file));
+  await command.parseAsync();
+  t.same(process.argv, ['node', file, '--rounds', '1']);
 });
 
 t.test('`pnpm chaos` describes its options, and refuses an unknown fault', async (t) => {

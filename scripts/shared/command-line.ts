@@ -1,4 +1,6 @@
 /** How all commands of the repository read their arguments: `--help` describes them, and a wrong one ends the command with exit code 2. */
+import { fileURLToPath } from 'node:url';
+
 import { Argument, Command, Help, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 
@@ -30,7 +32,8 @@ export function addProgram(command: CommandUnknownOpts, name: string, summary: s
     .allowUnknownOption()
     .allowExcessArguments()
     .action(async () => {
-      process.argv.splice(2, 1);
+      // The program may start itself again with these arguments, as in a network namespace.
+      process.argv.splice(1, 2, fileURLToPath(file));
       await import(file.href);
     });
 }
