@@ -119,9 +119,6 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
-      '@lockstep/federation':
-        specifier: workspace:*
-        version: link:../federation
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../kernel
@@ -279,9 +276,6 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
-      '@lockstep/federation':
-        specifier: workspace:*
-        version: link:../federation
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../kernel

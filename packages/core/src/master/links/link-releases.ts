@@ -1,0 +1,97 @@
+import { defaultHost } from '@lockstep/kernel';
+
+import type { DemandExchange } from './demand/demand-exchange.ts';
+import type { LinkContext } from './link-context.ts';
+import { affectsFilters, isIncomingLink, isStillNeeded, linkOfReceived } from './link-status.ts';
+
+/** Interval between the checks whether removed links are still needed. */
+const removedCheckMs = 1000;
+
+/**
+ * *Releases* a link: deletes what the log keeps about it. That is its series, with the numbered messages that wait for
+ * an answer, and its entry in `NetworkLinks`, which records its peer and its filter. Both outlast the link's connection
+ * and its entry in the settings, because the link may return.
+ *
+ * For example, an operator removes the link to Lyon while 3 messages wait for Lyon's answer. The link stays in the log.
+ * `lockstep links release` then returns the 3 messages to their queues, marked as redelivered.
+ *
+ * Invariant: only an operator's release can lose or repeat a message. The master releases a removed link by itself only
+ * when nothing depends on it.
+ */
+export class LinkReleases {
+  /** When `releaseRemoved` is due; Infinity: no removed link is left. */
+  nextCheckMs = 0;
+  readonly #context: LinkContext;
+  readonly #exchange: DemandExchange;
+
+  constructor(context: LinkContext, exchange: DemandExchange) {
+    this.#context = context;
+    this.#exchange = exchange;
+  }
+
+  handleLinkRemoved(): void {
+    this.nextCheckMs = 0;
+  }
+
+  /** Releases the links that this broker no longer has in its settings, unless that could cost or repeat a message. */
+  releaseRemoved(): void {
+    const { local, links } = this.#context;
+    if (local.now() < this.nextCheckMs) return;
+    const removed = local.forwards.networkLinks.own.filter(({ name }) => !isIncomingLink(name) && !links.has(name));
+    for (const list of removed) {
+      if (!isStillNeeded(local, list)) this.release(list.name);
+    }
+    this.nextCheckMs = removed.length === 0 ? Infinity : local.now() + removedCheckMs;
+  }
+
+  /** False: the log accepts no proposals now, and nothing has happened. */
+  release(link: string): boolean {
+    const { local, interests, releasedSeries } = this.#context;
+    const series = local.state.seriesOf(link);
+    if (series !== null) {
+      // Without an answer from the receiver, each message that it has not confirmed returns, marked as doubtful.
+      const { id, settled } = series;
+      const isProposed = local.propose({
+        type: 'endSeries',
+        series: id,
+        received: settled,
+        refused: [],
+        isDoubtful: true,
+      });
+      if (!isProposed) return false;
+      releasedSeries.add(series);
+    }
+
+    // An entry without exits deletes the link from `NetworkLinks`.
+    if (!this.#staysKnown(link, series !== null))
+      local.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
+    this.#exchange.announceLinks();
+    // The link may have been the last way that admitted an interest.
+    interests.recheck();
+
+    if (isIncomingLink(link)) this.#endReceivedSeries(link);
+    return true;
+  }
+
+  /** Whether the link keeps its entry in `NetworkLinks`. */
+  #staysKnown(link: string, hadSeries: boolean): boolean {
+    const { local, links } = this.#context;
+    // A link of this broker stays in `NetworkLinks` as long as the settings have it.
+    if (!isIncomingLink(link)) return links.has(link);
+    // The link of another broker may return, and be the only way around a filter. If it can be such a way, an
+    // operator's first release only ends its series, and a second release deletes it from `NetworkLinks`.
+    return hadSeries && affectsFilters(local, link);
+  }
+
+  /**
+   * Ends the series that have arrived over the link, because the other broker may have removed the link. If that broker
+   * still has the link, it opens new series when it connects.
+   */
+  #endReceivedSeries(link: string): void {
+    const { local, links } = this.#context;
+    const isKnown = (name: string): boolean => links.has(name);
+    for (const { id, ended } of local.state.receivedProgress()) {
+      if (!ended && linkOfReceived(local, id, isKnown) === link) local.propose({ type: 'endReceived', series: id });
+    }
+  }
+}
