@@ -1,4 +1,4 @@
-import type { AccessControl } from '@lockstep/core';
+import type { AccessControl, DeletionEvent } from '@lockstep/core';
 import type { StompLimits } from '@lockstep/stomp-server';
 import type {
   Address,
@@ -76,6 +76,8 @@ export interface BrokerNodeOptions {
   readonly exchangeNames?: (host: string) => ExchangeNames;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;
+  /** Records what clients do as administrators. Absent: there is no audit trail. */
+  readonly audit?: (event: DeletionEvent) => void;
   /** Must not reject. Absent: the node reports nothing about its process. */
   readonly describeProcess?: () => Promise<ProcessDetails>;
   /** Absent: core's defaults. */
