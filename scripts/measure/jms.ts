@@ -11,11 +11,13 @@ import {
   startLockstepWithTls,
 } from '../bench/jms/jms-systems.ts';
 import type { JmsSystem } from '../bench/jms/jms-systems.ts';
-import { cpuSeconds } from '../bench/processes.ts';
+import { withBrokers } from '../harness/brokers.ts';
+import { cpuDuring, microsPerMessage } from '../harness/processes.ts';
+import { medianOf } from '../harness/statistics.ts';
+import { Table } from '../harness/table.ts';
+import { takeTurns } from '../harness/turns.ts';
 import { measurement } from '../measurements.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
-import { median } from '../shared/statistics.ts';
-import { Table } from '../shared/table.ts';
 
 const loads = ['many', 'single', 'batches', 'relay', 'request', 'requests'];
 /** These do not run over STOMP. The last one leaves its messages in the broker. */
@@ -70,18 +72,15 @@ interface Figures {
 async function measureRun(system: JmsSystem, uri: string, load: string, duration: number): Promise<Figures> {
   java.stdin.write(`${uri} ${load} ${bytes} ${duration}\n`);
   await nextLine();
-  const before = await cpuSeconds(system);
-  const [count = 0, nanoseconds = 0] = (await nextLine()).split(' ').map(Number);
-  return {
-    perSecond: (count * 1e9) / nanoseconds,
-    microseconds: (((await cpuSeconds(system)) - before) * 1e6) / count,
-  };
+  const { result, cpuMs } = await cpuDuring(system.nodes, nextLine);
+  const [count = 0, nanoseconds = 0] = result.split(' ').map(Number);
+  return { perSecond: (count * 1e9) / nanoseconds, microseconds: microsPerMessage(cpuMs, count) };
 }
 
 function formatCell(results: readonly Figures[] | undefined): string {
   if (results === undefined) return '–';
   const rounded = (of: keyof Figures): string =>
-    Number(median(results.map((one) => one[of])).toPrecision(3)).toLocaleString('en-US');
+    Number(medianOf(results, (one) => one[of]).toPrecision(3)).toLocaleString('en-US');
   return `${rounded('perSecond')} (${rounded('microseconds')})`;
 }
 
@@ -99,9 +98,7 @@ function listStarts(): (() => Promise<JmsSystem>)[] {
   return starts;
 }
 
-const systems: JmsSystem[] = [];
-try {
-  for (const start of listStarts()) systems.push(await start());
+async function compare(systems: readonly JmsSystem[]): Promise<void> {
   const columns = systems.flatMap((system) =>
     Object.entries(system.uris).map(([name, uri]) => ({ system, name, uri })),
   );
@@ -109,13 +106,21 @@ try {
   print(`messages a second, and in brackets the broker's CPU time for each in µs\n\n${table.head()}`);
   for (const load of only) {
     const measured = columns.filter(({ uri }) => loads.includes(load) || !uri.startsWith('stomp:'));
-    for (const { system, uri } of measured) await measureRun(system, uri, load, warmUp);
-    const results = new Map(measured.map(({ uri }): [string, Figures[]] => [uri, []]));
-    for (let run = 0; run < runs; run++)
-      for (const { system, uri } of measured) results.get(uri)!.push(await measureRun(system, uri, load, seconds));
-    print(table.row([load, ...columns.map(({ uri }) => formatCell(results.get(uri)))]));
+    const results = await takeTurns(measured, {
+      runs,
+      warmUp: ({ system, uri }) => measureRun(system, uri, load, warmUp),
+      measure: ({ system, uri }) => measureRun(system, uri, load, seconds),
+    });
+    print(table.row([load, ...columns.map((column) => formatCell(results.get(column)))]));
   }
-} finally {
-  java.kill();
-  for (const system of systems) await system.stop();
 }
+
+await withBrokers(async (keep) => {
+  try {
+    const systems: JmsSystem[] = [];
+    for (const start of listStarts()) systems.push(await keep(start()));
+    await compare(systems);
+  } finally {
+    java.kill();
+  }
+});

@@ -2,22 +2,22 @@
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rm } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { keyStores, killChild } from '@lockstep/test/compatibility';
+import { keyStores } from '@lockstep/test/compatibility';
 import type { Certificate } from '@lockstep/test/compatibility';
 import { Authority, freePorts, ProcessCluster, RawClient, until } from '@lockstep/test/harness';
 
-import type { Measured } from '../processes.ts';
+import { startPeer } from '../../harness/brokers.ts';
+import type { Stoppable } from '../../harness/brokers.ts';
+import type { Measured } from '../../harness/processes.ts';
 import { benchConfig } from '../systems/lockstep.ts';
 
 /** A running broker, and the addresses at which it is measured, by their names in the table. */
-export interface JmsSystem extends Measured {
+export interface JmsSystem extends Measured, Stoppable {
   readonly uris: Readonly<Record<string, string>>;
-  readonly stop: () => Promise<void>;
 }
 
 const run = promisify(execFile);
@@ -92,29 +92,20 @@ export async function startLockstepForJms(nodes: number): Promise<JmsSystem> {
 }
 
 /** `start` adds its processes to `children`, and returns the URI for clients. */
-async function startPeer(
+function startJmsPeer(
   name: string,
   start: (directory: string, children: ChildProcess[]) => Promise<string>,
 ): Promise<JmsSystem> {
-  const directory = await mkdtemp(join(tmpdir(), 'bench-jms-'));
-  const children: ChildProcess[] = [];
-  const stop = async (): Promise<void> => {
-    await Promise.all(children.map(killChild));
-    await rm(directory, { recursive: true, force: true });
-  };
-  try {
+  return startPeer('jms', async (directory, children) => {
     const uris = { [name]: await start(directory, children) };
-    return { uris, nodes: children.map((child) => ({ stompPort: 0, process: child })), stop };
-  } catch (error) {
-    await stop();
-    throw error;
-  }
+    return { uris, nodes: children.map((child) => ({ stompPort: 0, process: child })) };
+  });
 }
 
 /** With `keys`, its connector has TLS. */
 export function startClassic(keys?: ListenerKeys): Promise<JmsSystem> {
   const scheme = keys === undefined ? 'tcp' : 'ssl';
-  return startPeer('ActiveMQ Classic 6.3', async (directory, children) => {
+  return startJmsPeer('ActiveMQ Classic 6.3', async (directory, children) => {
     const [port = 0] = await freePorts(1);
     const options = ['-Xmx1g', ...benchJavaOptions, ...(keys?.javaOptions ?? [])];
     const args = [...options, 'lockstep.bench.Classic', directory, `${scheme}://127.0.0.1:${port}`];
@@ -130,7 +121,7 @@ export function startClassic(keys?: ListenerKeys): Promise<JmsSystem> {
 
 /** With the configuration that `artemis create` writes, which includes its measurement of the disk. */
 export function startArtemis(isPair: boolean): Promise<JmsSystem> {
-  return startPeer(`Artemis 2.40${isPair ? ', replicated pair' : ''}`, async (directory, children) => {
+  return startJmsPeer(`Artemis 2.40${isPair ? ', replicated pair' : ''}`, async (directory, children) => {
     const ports = await freePorts(isPair ? 2 : 1);
     const env = { ...process.env, JDK_JAVA_OPTIONS: withoutLookups };
     for (const [i, port] of ports.entries()) {

@@ -1,1 +1,0 @@
-export { Table } from '../harness/table.ts';
