@@ -1,3 +1,4 @@
+import type { ConnectionView, NodeStatus, Page, TopicView } from '@lockstep/api';
 import {
   appliesToHost,
   hasHostMark,
@@ -14,14 +15,10 @@ import { DestinationPattern, leaveReasons } from '@lockstep/core';
 import type { Access, LinkDetails, QueueAccount, QueueStatus } from '@lockstep/core';
 import type {
   Alarm,
-  ConnectionView,
   DurationCounts,
   HostView,
   LocalListQuery,
-  NodeStatus,
-  Page,
   RunningNode,
-  TopicView,
   TrafficCounts,
   TrafficTimes,
 } from '@lockstep/node';

@@ -22,3 +22,17 @@ export class Table {
     return `| ${padded.join(' | ')} |`;
   }
 }
+
+/** Formats a table whose rows are all known, so that each column can be as wide as its widest cell. */
+export function formatTable(
+  headings: readonly string[],
+  rows: readonly (readonly string[])[],
+  textColumns: number = 1,
+): string {
+  const widthOf = (column: number): number => Math.max(0, ...rows.map((cells) => cells[column]?.length ?? 0));
+  const table = new Table(
+    headings.map((name, i) => [name, widthOf(i)]),
+    textColumns,
+  );
+  return [table.head(), ...rows.map((cells) => table.row(cells))].join('\n');
+}
