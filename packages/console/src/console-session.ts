@@ -74,7 +74,7 @@ export async function refreshHosts(): Promise<boolean> {
   return false;
 }
 
-/** Whether the user may retry all dead letters of the current virtual host. */
+/** Whether the user may manage all queues, schedules and connections of the current virtual host. */
 export function administersHost(): boolean {
   return administers() || knownHosts.value.some((host) => host.name === currentHost && host.administers);
 }

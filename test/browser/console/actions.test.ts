@@ -46,7 +46,9 @@ t.test('the queue page can send, pause, resume, move, purge and delete', async (
   await opened.press('Move…');
   await page.getByLabel('To queue').fill('order');
   await page.getByLabel('Only those that match').fill("colour = 'red'");
-  t.equal((await opened.confirm('Move')).told, '1 message moved from /queue/idle to order.');
+  const moved = await opened.confirm('Move');
+  t.match(moved.warned, /A dead letter .* can no longer be retried/);
+  t.equal(moved.told, '1 message moved from /queue/idle to order.');
   await page.getByText(/^Warning: .queue.order was unknown.*did you mean .queue.orders/).waitFor();
   t.equal(await depthOf('order'), 1);
 

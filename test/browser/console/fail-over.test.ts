@@ -1,6 +1,7 @@
 /** Kills the master while the console is open, and then the node that serves the page. */
 import t from 'tap';
 
+import { ask } from '../../cluster/virtual-host-support.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { createSampleData } from './sample-data.ts';
@@ -15,7 +16,8 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
   const master = await cluster.settled();
   const [own, third] = cluster.nodes.filter((node) => node !== master) as [typeof master, typeof master];
   await createSampleData(own.stompPort);
-  const opened = await OpenConsole.at(browser, own);
+  await ask(master, 'anybody', 'POST', '/api/v1/settings', { document: { virtualHosts: [{ name: 'shop' }] } });
+  const opened = await OpenConsole.atUrl(browser, `http://127.0.0.1:${own.adminPort}/?host=shop`);
   const banner = opened.page.locator('.banner');
   const roleOf = (id: string, role: string): Promise<void> =>
     opened.page
@@ -54,7 +56,7 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
   await cluster.kill(own);
   await banner.getByText('This node has not answered since').waitFor();
   const link = banner.getByRole('link', { name: `node ${third.id}` });
-  t.equal(await link.getAttribute('href'), `http://127.0.0.1:${third.adminPort}/#/`);
+  t.equal(await link.getAttribute('href'), `http://127.0.0.1:${third.adminPort}/?host=shop#/`);
   cluster.revive(own);
   await banner.locator('p').waitFor({ state: 'detached' });
   t.same(

@@ -176,7 +176,15 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
       'failed',
       'no sentence makes code or links of it',
     );
+    t.notMatch(await ann.page.getByRole('dialog').innerText(), 'Trace', 'the page Network is closed to this user');
     await ann.press('Close');
+  });
+
+  await t.test('the administrator of a host closes its connections', async (t) => {
+    const { raw } = await connectToHost(node, 'ann', 'shop');
+    await ann.page.getByRole('link', { name: 'Connections', exact: true }).click();
+    await ann.press(`Close… 127.0.0.1:${raw.socket.localPort}`);
+    t.match((await ann.confirm('Close it')).told, 'is closed');
   });
 
   await t.test('an exchange is added to the selected host, and shows where its messages go', async (t) => {

@@ -4,6 +4,7 @@ import type { ConnectionView } from '@lockstep/admin/types';
 
 import { ask } from '../api/ask.ts';
 import { useResource } from '../api/polled-resource.ts';
+import { administersHost } from '../console-session.ts';
 import { bytesText, countText, durationText } from '../format.ts';
 import { openDialog } from '../parts/dialog.tsx';
 import { HostTag } from '../parts/host-tag.tsx';
@@ -89,10 +90,13 @@ const columns: readonly Column<ConnectionView>[] = [
     value: ({ unsentBytes }) => unsentBytes,
     format: bytesText,
   },
+];
+
+const managedColumns: readonly Column<ConnectionView>[] = [
+  ...columns,
   {
     key: 'close',
     title: 'Actions',
-    isForAdministrators: true,
     isNumber: true,
     cell: (connection) => (
       <button type="button" aria-label={`Close… ${connection.client}`} onClick={() => close(connection)}>
@@ -119,7 +123,7 @@ export function Connections(): JSX.Element {
           <div class="dense">
             <Table
               label="Connections"
-              columns={columns}
+              columns={administersHost() ? managedColumns : columns}
               items={findShown(connections)}
               idOf={({ id }) => id}
               none={connections.length > 0 ? 'No client matches.' : 'No clients are connected.'}

@@ -44,7 +44,8 @@ function OtherConsoles(): JSX.Element | null {
   const others = members.filter(({ id, role }) => id !== node && role !== 'witness');
   if (others.length === 0) return null;
   const { page, name } = route.value;
-  const place = `#/${page}${name === '' ? '' : `/${encodeURIComponent(name)}`}`;
+  // The query names the virtual host. Another host may have a queue of the same name.
+  const place = `${location.search}#/${page}${name === '' ? '' : `/${encodeURIComponent(name)}`}`;
   return (
     <span>
       {' '}

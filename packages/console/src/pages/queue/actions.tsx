@@ -104,7 +104,7 @@ export function confirmPurge({ name }: QueueAdminView): void {
 export function confirmMove({ name }: QueueAdminView): void {
   openDialog({
     title: `Move messages of ${name}`,
-    text: 'Messages keep their id, order, priority and headers. Unacknowledged messages stay here. The limits of the target apply, and can displace its messages.',
+    text: 'Messages keep their id, order, priority and headers. A dead letter becomes an ordinary message: it loses its reason and its original queue, so it can no longer be retried. Unacknowledged messages stay here. The limits of the target apply, and can displace its messages.',
     action: 'Move',
     fields: (
       <>

@@ -6,6 +6,7 @@ import type { MessagesPage, MessageView } from '@lockstep/admin/types';
 import { ask } from '../../api/ask.ts';
 import { bodyOf, formsOf, shownAs, usualForm } from '../../body-forms.ts';
 import type { BodyForm } from '../../body-forms.ts';
+import { seesBroker } from '../../console-session.ts';
 import { bytesText, countText } from '../../format.ts';
 import { Explain } from '../../parts/explain.tsx';
 import { confirmDeleteMessage, confirmRetryMessage, queuePath } from './actions.tsx';
@@ -63,7 +64,7 @@ export function MessageDialog({ queue, message: listed, mayManage, onClose }: Me
         </>
       )}
       <div class="head">
-        <a href={`#/links?message=${message.id}`}>Trace it between brokers</a>
+        {seesBroker() && <a href={`#/links?message=${message.id}`}>Trace it between brokers</a>}
         {mayManage && (
           <div class="actions">
             {message.deadLetter !== null && (
