@@ -1,7 +1,6 @@
 import type { LinkView } from '@lockstep/node';
 
 import type { Age } from '../harness/age/past.ts';
-import { freePorts } from '../harness/free-ports.ts';
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
@@ -124,16 +123,14 @@ export class Network {
   }
 
   async #add(plan: BrokerPlan): Promise<void> {
-    const { name, nodes = 1, wired = false, secured = false, launch = {}, age } = plan;
+    const { name, nodes = 1, wired = false, secured = false, hasOpenWire = false, launch = {}, age } = plan;
     this.#plans.set(name, plan);
     const config = await this.#configOf(plan);
-    const flagsOf = async (id: string): Promise<readonly string[]> => {
-      if (id === plan.witness) return ['--witness'];
-      return plan.hasOpenWire === true ? ['--openwire', `127.0.0.1:${(await freePorts(1))[0]}`] : [];
-    };
+    const flags = ['--broker', name];
+    const flagsOf = async (id: string): Promise<readonly string[]> => (id === plan.witness ? ['--witness'] : []);
     this.#brokers.set(
       name,
-      await ProcessCluster.start({ nodes, config, flags: ['--broker', name], flagsOf, wired, secured, launch, age }),
+      await ProcessCluster.start({ nodes, config, flags, flagsOf, wired, secured, hasOpenWire, launch, age }),
     );
   }
 

@@ -27,6 +27,8 @@ export interface ProcessNode {
   readonly wsPort: number;
   readonly adminPort: number;
   readonly peerPort: number;
+  /** The address for JMS clients. Null without the option `hasOpenWire`. */
+  readonly openWireUri: string | null;
   readonly data: string;
   /** Flags for this node only. */
   readonly flags: readonly string[];
@@ -67,6 +69,8 @@ export interface ProcessClusterOptions {
    * the nodes.
    */
   readonly secured?: boolean | 'nodes';
+  /** The nodes also listen for OpenWire, in the secured set-up with TLS. */
+  readonly hasOpenWire?: boolean;
   /** The nodes begin with the data of a broker of this age. None may be a witness, or a released version. Default: `defaultAge`. */
   readonly age?: Age | null | undefined;
 }
@@ -247,9 +251,13 @@ export class ProcessCluster {
     [stompPort, wsPort, adminPort, peerPort]: FourPorts,
     own: readonly string[],
   ): Promise<ProcessNode> {
-    const { launch = {} } = this.#options;
-    const place = { id, stompPort, wsPort, adminPort, peerPort, data: join(this.directory, id) };
+    const { launch = {}, hasOpenWire = false } = this.#options;
+    const hasTls = this.ca !== undefined;
+    const openWire = hasOpenWire && !own.includes('--witness') ? `127.0.0.1:${(await freePorts(1))[0]}` : null;
+    const openWireUri = openWire === null ? null : `${hasTls ? 'ssl' : 'tcp'}://${openWire}`;
+    const place = { id, stompPort, wsPort, adminPort, peerPort, openWireUri, data: join(this.directory, id) };
     const flags = [...((await this.secured?.configure(place, this.#config ?? '')) ?? []), ...own];
+    if (openWire !== null && !hasTls) flags.push('--openwire', openWire);
     const node = { ...place, flags, launch: typeof launch === 'function' ? launch(id) : launch, process: null };
     this.nodes.push(node);
     return node;

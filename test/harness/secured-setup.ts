@@ -38,6 +38,7 @@ interface NodePorts {
   readonly stompPort: number;
   readonly wsPort: number;
   readonly adminPort: number;
+  readonly openWireUri: string | null;
 }
 
 export interface AdminRequest {
@@ -80,7 +81,8 @@ export class SecuredSetup {
   }
 
   /** Writes the node's certificate, and its configuration with the settings of `config` (YAML). Returns its flags. */
-  async configure({ id, stompPort, wsPort, adminPort }: NodePorts, config: string): Promise<readonly string[]> {
+  async configure(ports: NodePorts, config: string): Promise<readonly string[]> {
+    const { id, stompPort, wsPort, adminPort, openWireUri } = ports;
     const host = SecuredSetup.hostOf(id);
     const { cert, key, ca } = await this.#authority.certify(this.#directory, id, host);
     const given = (parse(config) ?? {}) as { readonly cluster?: object };
@@ -90,6 +92,7 @@ export class SecuredSetup {
       listeners: [
         { stomps: `127.0.0.1:${stompPort}`, advertise: `${host}:${stompPort}` },
         { wss: `127.0.0.1:${wsPort}`, advertise: `${host}:${wsPort}` },
+        ...(openWireUri === null ? [] : [{ openwires: new URL(openWireUri).host }]),
       ],
       admin: { listen: `127.0.0.1:${adminPort}`, tls: true },
     };

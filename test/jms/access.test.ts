@@ -1,11 +1,9 @@
 /** JMS clients with TLS, users and permissions. */
-import { join } from 'node:path';
-
 import t from 'tap';
 
 import { isShortRun } from '@lockstep/testkit';
 
-import { keyStores } from '../compatibility/servers/java-keys.ts';
+import { trustOptions } from '../compatibility/servers/java-keys.ts';
 import { Authority } from '../harness/certificates.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { LinkProxy } from '../harness/link-proxy.ts';
@@ -23,7 +21,6 @@ t.teardown(async () => cluster.stop());
 const node = cluster.nodes[0]!;
 const [port] = (await freePorts(1)) as [number];
 const certificate = await (await Authority.create('jms')).certify(cluster.directory, 'broker');
-keyStores(certificate, cluster.directory);
 
 async function configure(readersOfOrders: readonly string[]): Promise<void> {
   const [operator] = access.users;
@@ -44,10 +41,7 @@ await cluster.master();
 
 for (const version of isShortRun ? (['5.19'] as const) : clientVersions) {
   t.test(`client ${version}`, async (t) => {
-    const java = startJava(t, version);
-    const system = java.classNamed<{ setProperty(name: string, value: string): Promise<unknown> }>('java.lang.System');
-    await system.setProperty('javax.net.ssl.trustStore', join(cluster.directory, 'trusted.p12'));
-    await system.setProperty('javax.net.ssl.trustStorePassword', 'changeit');
+    const java = startJava(t, version, { options: trustOptions(certificate.ca) });
     const logIn = async (user: string, password = 'test', uri = `ssl://127.0.0.1:${port}`): Promise<JmsSession> =>
       (await JmsClient.connect(java, uri, { login: [user, password] })).session();
 

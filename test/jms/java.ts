@@ -11,8 +11,10 @@ import type { Test } from 'tap';
 import { checkMavenBuild } from '../harness/maven.ts';
 
 const project = join(import.meta.dirname, '../../jms');
-const classes = join(project, 'target/classes');
-export const libraryFolder = (name: string): string => join(project, 'target/lib', name);
+/** The folder with the driver's classes and libraries. */
+export const driverBuild: string = join(project, 'target');
+const classes = join(driverBuild, 'classes');
+export const libraryFolder = (name: string): string => join(driverBuild, 'lib', name);
 const jarsIn = (folder: string): string => join(libraryFolder(folder), '*');
 const debianJar = (name: string): string => `/usr/share/activemq/lib/${name}.jar`;
 const javaxJars = ['geronimo-jms_1.1_spec', 'geronimo-j2ee-management-1.1-spec'].map(debianJar);
@@ -62,11 +64,13 @@ type Line =
   | { readonly id: number; readonly result?: Written; readonly fault?: string }
   | { readonly callback: number; readonly result: Written };
 
+/** The client looks up the name of its machine, and must ask no name server. */
+export const ownHostsOption = '-Djdk.net.hosts.file=/etc/hosts';
+
 export const commonJavaOptions: readonly string[] = [
   // It runs too briefly to gain from Java's optimising compiler.
   ...['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m'],
-  // The client looks up the name of its machine, and must ask no name server.
-  '-Djdk.net.hosts.file=/etc/hosts',
+  ownHostsOption,
 ];
 
 /** The options of a JVM that has this client and `libraries` on its class path. */
@@ -79,9 +83,24 @@ export function javaOptionsFor(version: ClientVersion, libraries: readonly strin
   ];
 }
 
+type JavaProcess = ChildProcessByStdio<Writable, Readable, Readable | null>;
+
+function launchHere(args: readonly string[]): JavaProcess {
+  return spawn('java', args, { stdio: ['pipe', 'pipe', 'inherit'] });
+}
+
+export interface JavaWishes {
+  /** Further entries of the class path. */
+  readonly libraries?: readonly string[];
+  /** Further options of the JVM. */
+  readonly options?: readonly string[];
+  /** Runs `java` with these arguments. Default: on this machine. */
+  readonly launch?: (args: readonly string[]) => JavaProcess;
+}
+
 /** Each method of a Java object returns a promise, which rejects with a `JavaException`. A function serves as a listener. */
 export class Java {
-  readonly #process: ChildProcessByStdio<Writable, Readable, null>;
+  readonly #process: JavaProcess;
   readonly #waiting = new Map<number, (outcome: unknown) => void>();
   readonly #callbacks: ((value: unknown) => void)[] = [];
   readonly #ended: Promise<unknown>;
@@ -89,9 +108,9 @@ export class Java {
   #isKilled = false;
   #calls = 0;
 
-  constructor(version: ClientVersion, libraries: readonly string[] = []) {
-    const args = [...javaOptionsFor(version, libraries), 'lockstep.jms.Driver'];
-    this.#process = spawn('java', args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  constructor(version: ClientVersion, { libraries = [], options = [], launch = launchHere }: JavaWishes = {}) {
+    const args = [...javaOptionsFor(version, libraries), ...options, 'lockstep.jms.Driver'];
+    this.#process = launch(args);
     // A call may come just after the JVM was killed. It fails when the process has closed.
     this.#process.stdin.on('error', () => undefined);
     createInterface({ input: this.#process.stdout }).on('line', (line) => {
@@ -156,8 +175,8 @@ export class Java {
 }
 
 /** The JVM ends with the test. */
-export function startJava(t: Pick<Test, 'teardown'>, version: ClientVersion): Java {
-  const java = new Java(version);
+export function startJava(t: Pick<Test, 'teardown'>, version: ClientVersion, wishes: JavaWishes = {}): Java {
+  const java = new Java(version, wishes);
   t.teardown(async () => java.kill());
   return java;
 }

@@ -1,16 +1,15 @@
-import { freePorts } from '../harness/free-ports.ts';
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessClusterOptions, ProcessNode } from '../harness/process-cluster.ts';
 
 /** Real nodes, each with a listener for OpenWire. */
 export async function startJmsCluster(options: ProcessClusterOptions): Promise<ProcessCluster> {
-  const flagsOf = async (): Promise<readonly string[]> => ['--openwire', `127.0.0.1:${(await freePorts(1))[0]}`];
-  return ProcessCluster.start({ ...options, flagsOf });
+  return ProcessCluster.start({ ...options, hasOpenWire: true });
 }
 
-export function openWireUriOf({ flags }: ProcessNode): string {
-  return `tcp://${flags[flags.indexOf('--openwire') + 1]}`;
+export function openWireUriOf({ id, openWireUri }: ProcessNode): string {
+  if (openWireUri === null) throw new Error(`node ${id} does not listen for OpenWire`);
+  return openWireUri;
 }
 
 /** A line to the node's listener for OpenWire, which the test can cut. */

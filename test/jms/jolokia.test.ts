@@ -29,7 +29,7 @@ const cluster = await startJmsCluster({ nodes: 3, flags: ['--broker', 'peer'] })
 t.teardown(async () => cluster.stop());
 const master = await cluster.settled();
 const slave = cluster.nodes.find((node) => node !== master)!;
-const java = new Java('5.19', [join(libraryFolder('jolokia-client'), '*')]);
+const java = new Java('5.19', { libraries: [join(libraryFolder('jolokia-client'), '*')] });
 t.teardown(async () => java.kill());
 
 const urlOf = ({ adminPort }: ProcessNode): string => `http://127.0.0.1:${adminPort}/api/jolokia`;

@@ -1,3 +1,4 @@
+import { trustOptions } from '../../compatibility/servers/java-keys.ts';
 import { clientLogin } from '../../harness/index.ts';
 import type { ProcessCluster } from '../../harness/index.ts';
 import { Java } from '../../jms/java.ts';
@@ -11,7 +12,8 @@ function plainUriOf({ fullNodes }: ProcessCluster): string {
 
 /** Adds a JVM to a system whose nodes listen for OpenWire. Its clients get a `failover:` URI without options. */
 export function withJms(system: LockstepSystem, version: ClientVersion): LockstepSystem {
-  const java = new Java(version);
+  const { secured } = system.cluster;
+  const java = new Java(version, { options: secured === null ? [] : trustOptions(secured.caFile) });
   return {
     ...system,
     jms: { java, uri: plainUriOf(system.cluster), login: [clientLogin.login, clientLogin.passcode] },

@@ -29,7 +29,7 @@ const starters = [
 /** The JVM ends with the test. */
 export function startFrameworks(t: Pick<Test, 'teardown'>): Java {
   checkMavenBuild(project, 'target/classes/lockstep/frameworks/Application.class', 'jms-frameworks');
-  const java = new Java('6', [join(project, 'target/classes'), join(project, 'target/dependency/*')]);
+  const java = new Java('6', { libraries: [join(project, 'target/classes'), join(project, 'target/dependency/*')] });
   t.teardown(async () => java.kill());
   return java;
 }

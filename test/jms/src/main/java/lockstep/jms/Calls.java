@@ -16,7 +16,7 @@ final class Calls {
   /** If the target is a class, the method is static, or is "new" for a constructor. */
   static Object invoke(Object target, String name, Object... arguments)
       throws ReflectiveOperationException {
-    Class<?> type = target instanceof Class<?> named ? named : target.getClass();
+    Class<?> type = target instanceof Class<?> named ? named : findExported(target.getClass());
     boolean isConstructor = name.equals("new");
     Executable[] all = isConstructor ? type.getConstructors() : type.getMethods();
     Executable chosen =
@@ -31,6 +31,12 @@ final class Calls {
     return chosen instanceof Constructor<?> constructor
         ? constructor.newInstance(converted)
         : ((Method) chosen).invoke(target, converted);
+  }
+
+  /** Reflection cannot call the JDK's internal classes, such as that of a TLS socket. */
+  private static Class<?> findExported(Class<?> type) {
+    boolean isExported = type.getModule().isExported(type.getPackageName());
+    return isExported ? type : findExported(type.getSuperclass());
   }
 
   private static boolean accepts(Class<?>[] parameters, Object[] arguments) {
