@@ -111,6 +111,15 @@ t.test('OpenWire connectors become listeners, and the report names what JMS clie
   t.match(report, 'jms.redeliveryPolicy.maximumRedeliveries=4&jms.redeliveryPolicy.redeliveryDelay=5000`');
 });
 
+t.test('the report has one task for temporary destinations, and warns of the names in a certificate', async (t) => {
+  const name = 'tempDestinationAuthorizationEntry';
+  const map = `<authorizationMap><${name}><${name} read="ops" write="ops" admin="ops"/></${name}></authorizationMap>`;
+  const plugins = `<plugins>${ann('secret')}<authorizationPlugin><map>${map}</map></authorizationPlugin></plugins>`;
+  const { report } = await convertTexts(t, { 'activemq.xml': xml(plugins + connector('ssl://0.0.0.0:61617')) });
+  t.equal(report.match(/Every user may create temporary destinations/g)?.length, 1);
+  t.match(report, 'a certificate names the host in their address');
+});
+
 t.test('an auto connector keeps STOMP and OpenWire, as far as it has had them', async (t) => {
   const uris = ['', '?auto.protocols=default,stomp', '?auto.protocols=default', '?auto.protocols=stomp'].map(
     (query, i) => `auto+nio://0.0.0.0:${61_700 + i}${query}`,

@@ -139,12 +139,12 @@ function convertAuthorization(
     return [];
   }
   const entries = map.find('authorizationEntry').map((bean) => readEntry(bean, map, logins));
-  for (const bean of map.find('tempDestinationAuthorizationEntry')) {
-    bean.reportAll([
-      'todo',
-      'Every user may create temporary destinations, and only their own connection reads them. Every user who may write somewhere may reply to one. Check that this is acceptable.',
-    ]);
-  }
+  // The entry stands in an element of the same name.
+  const [temporary] = map.find('tempDestinationAuthorizationEntry');
+  temporary?.reportAll([
+    'todo',
+    'Every user may create temporary destinations, and only their own connection reads them. Every user who may write somewhere may reply to one. Check that this is acceptable.',
+  ]);
   const permissions = toFirstMatch([...declared, ...entries.flatMap(({ patterns }) => patterns)], (pattern) => {
     const matching = entries.filter(({ patterns }) => patterns.some((one) => covers(one, pattern)));
     const all = (key: 'read' | 'write' | 'admin'): readonly string[] => matching.flatMap((entry) => entry[key]);

@@ -161,6 +161,7 @@ function convertKeyStores(source: Bean, broker: ConvertedBroker): void {
       ? [`keytool -list -rfc -keystore ${fileOf('trustStore')} | sed -n '/-BEGIN/,/-END/p' > ca.crt`]
       : []),
     '```',
+    "Clients check that a certificate names the host in their address. Unless it names each node's host, create new ones: see docs/start/production-cluster.md.",
     ...(checksClients
       ? ['A certificate whose common name is the name of a user logs in as this user, without a passcode.']
       : []),
