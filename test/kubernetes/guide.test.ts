@@ -12,6 +12,8 @@ import { printed, printedBlock } from '../harness/manual.ts';
 import { newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { packReleased } from '../package/run-command.ts';
+import { JmsLoad } from './jms-load.ts';
+import { buildJmsImage, jmsImage, startJmsPod } from './jms-pod.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -36,7 +38,8 @@ t.before(async () => {
   await engine.startDocker();
   await engine.buildImage(oldImage, await packReleased(newestRelease));
   await engine.run(`docker tag lockstep ${releasedImage}; docker tag lockstep ${guideImage}`);
-  await engine.startKubernetes([oldImage, releasedImage, guideImage]);
+  await buildJmsImage(engine);
+  await engine.startKubernetes([oldImage, releasedImage, guideImage, jmsImage]);
   // Five pods with the default request would not fit on two cores.
   const values = `${printedBlock('start/containers', '# shop.yaml')}resources: { requests: { cpu: 100m } }\n`;
   writeFileSync(join(engine.folder, 'shop.yaml'), values);
@@ -183,6 +186,22 @@ t.test('a running broker switches to TLS, and renews its certificate', async (t)
     const served = `kubectl exec client -- env NODE_EXTRA_CA_CERTS=/tmp/ca.crt node --eval "${program}"`;
     await until('the renewed certificate', async () => (await run(served)) === renewed);
   });
+});
+
+t.test('JMS clients with TLS outlast a kill of each pod, and a replacement of all', async (t) => {
+  await run('helm upgrade shop deploy/helm/lockstep --reuse-values --set openwire.enabled=true --wait');
+  const [uri] = /failover:\(\S+:61616\)/.exec(await run('helm get notes shop'))!;
+  const load = await JmsLoad.start(await startJmsPod(engine, join(engine.folder, 'certs/ca.crt')), uri);
+  await load.progress();
+  for (const pod of ['shop-0', 'shop-1', 'shop-2']) {
+    await kill(pod);
+    await load.progress();
+    await run(`kubectl wait pod ${pod} --for condition=Ready --timeout 5m`);
+  }
+  await run('kubectl rollout restart statefulset/shop; kubectl rollout status statefulset/shop');
+  await load.progress();
+  t.strictSame(await load.drain(), load.confirmed, `each of ${load.confirmed.length} messages is moved once`);
+  await run('kubectl delete pod jms --now');
 });
 
 t.test('a backup undoes a purge, and is restored into new volumes', async (t) => {
