@@ -1,6 +1,9 @@
-import type { ForwardedMessage, LinkDropCause, Refusal } from '@lockstep/core';
-
-import type { LinkMessage } from '../link/messages.ts';
+/*
+ * The inputs and outputs of a `Bridge`, which lets a link reach another product over plain STOMP. The bridge does no
+ * I/O. Its caller reports what the *remote broker* sends as `RemoteEvent`s, and performs the `BridgeAction`s that
+ * result. `M` is the type of a message.
+ */
+import type { ForwardedMessage, LinkDropCause, LinkMessage, Refusal } from '@lockstep/core';
 
 /** The parts of a message that a bridge reads and writes. */
 export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;

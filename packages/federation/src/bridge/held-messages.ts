@@ -1,6 +1,6 @@
 import { assert, escapeControls } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '@lockstep/core';
 import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-types.ts';
 import { messageSize } from './fetched-messages.ts';
 
@@ -36,8 +36,8 @@ interface TooLarge {
  * them, at once or after some deliveries.
  *
  * For example, three messages arrive for a queue that has room for two. `add` puts them into `#waiting`. `transfer`
- * gives two to the link, where they are `inFlight` until `handleReply` lets the caller acknowledge them. The third stays
- * in `#waiting`. The next `transfer` finds the queue `full`, and `nextMs` says when to look again.
+ * gives two to the link, where they are `inFlight` until `handleReply` lets the caller acknowledge them. The third
+ * stays in `#waiting`. The next `transfer` finds the queue `full`, and `nextMs` says when to look again.
  */
 export class HeldMessages<M extends BridgedMessage> {
   readonly #store: LocalStore;

@@ -1,7 +1,8 @@
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
-import { absentLinks, MasterLinks } from '@lockstep/federation';
+import { absentLinks, MasterLinks } from '@lockstep/core';
 import type { LocalStore } from '@lockstep/federation';
+import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
@@ -15,12 +16,19 @@ import { RenewalPacer } from './renewal-pacer.ts';
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {
+  /** Runs the links while this node is the master. */
   readonly nodeLinks: NodeLinks;
+  /** Accepts the links that other brokers open. */
   readonly linkListener: LinkListener;
+  /** Operators' commands for links, and for the messages that wait for other brokers. */
   readonly links: LinkService;
   readonly backlogs: BacklogService;
 }
 
+/**
+ * Creates the parts, and connects them to the node. `broker.master.links` is null unless this node is a master whose
+ * links can begin, so each callback has an answer for that case.
+ */
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
   const { clock, random, log: logger, checksInvariants = false } = options;
@@ -45,12 +53,12 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     demandBytesMax,
     logger,
     open: (networkOptions, connections) => {
-      const port = broker.master?.links ?? null;
+      const local = broker.master?.links ?? null;
       return (
-        port &&
+        local &&
         MasterLinks.open(
-          port,
-          { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals },
+          local,
+          { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals, markWithheld },
           connections,
         )
       );
@@ -65,7 +73,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
       // A message that a repair has lost has no destination.
-      for (const { destination } of broker.master?.links?.state.bound(link)?.items() ?? [])
+      for (const { destination } of broker.master?.links?.state.seriesOf(link)?.items() ?? [])
         if (destination !== '') return hostOf(destination);
       return null;
     },
@@ -86,19 +94,20 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   };
 }
 
+/** Returns what the bridge to another product may read of this broker. The bridge's names lack the virtual host. */
 function localStore(broker: Broker, link: string, host: string): LocalStore {
-  // `countDropped` uses the `LinkPort` from the time at which the bridge was created. When the links close, a bridge
-  // counts its dropped messages after that port has closed, and reading `master.links` would then open a new port.
-  const port = broker.master?.links;
+  // `countDropped` uses the `LocalBroker` from the time at which the bridge was created. When the links close, a bridge
+  // counts its dropped messages after that object has closed, and reading `master.links` would then open a new one.
+  const local = broker.master?.links;
   return {
     countDropped: ({ destination, to }, cause) =>
-      port?.outgoing.countDropped({ destination: inHost(host, destination), to }, cause),
-    bound: () => broker.master?.links?.state.bound(link) ?? null,
+      local?.unstored.countDropped({ destination: inHost(host, destination), to }, cause),
+    bound: () => broker.master?.links?.state.seriesOf(link) ?? null,
     countFree: (queue) => {
-      const capacity = broker.master?.links?.localDemand.capacityFor(inHost(host, queue));
+      const capacity = broker.master?.links?.capacity.capacityFor(inHost(host, queue));
       return capacity === undefined ? 0 : capacity.queueRoom - capacity.arriving;
     },
     refusalOf: (destination, size) =>
-      broker.master?.links?.incoming.findLimit({ destination: inHost(host, destination), size }) ?? null,
+      broker.master?.links?.admission.findLimit({ destination: inHost(host, destination), size }) ?? null,
   };
 }

@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
+import { isTopic } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
@@ -41,20 +42,25 @@ export interface RemoteConnectionPorts {
   readonly listed: readonly string[];
   /** Whether the link's settings admit messages for this queue or topic. */
   readonly admits: (destination: string) => boolean;
-  /**
-   * Subscriptions at an ActiveMQ that get map and object messages as JSON. Other subscriptions get such messages
-   * without their content.
-   */
-  readonly converted: readonly string[];
+  /** The remote broker is an ActiveMQ that can send map and object messages as JSON, and otherwise omits their content. */
+  readonly converts: boolean;
 }
 
-/** One of a bridge's connections. It turns actions into frames, and frames into events. */
+/**
+ * One STOMP connection to another product, such as ActiveMQ or RabbitMQ. The link's `Bridge` decides what happens on
+ * it. This class turns the bridge's actions into frames, and the frames that arrive into events.
+ *
+ * For example, the action `subscribe` becomes a SUBSCRIBE, each MESSAGE becomes the event `message`, and the action
+ * `acknowledge` an ACK. Invariant: actions are written in order, even if they come before the connection is open, and
+ * no event follows `closed`.
+ */
 export class RemoteConnection {
   readonly #id: number;
   readonly #ports: RemoteConnectionPorts;
   readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
   /**
-   * The suffix of the ids of subscriptions and their receipts on the wire (`ActiveMqParser`); empty for other products.
+   * A random suffix of the ids of subscriptions and receipts, by which `ActiveMqParser` recognizes the start of a
+   * frame. Empty for other products.
    */
   readonly #mark: string;
   #client: ClientConnection | null = null;
@@ -146,6 +152,7 @@ export class RemoteConnection {
     });
   }
 
+  /** Makes ActiveMQ send a frame, which shows `ActiveMqParser` where the previous one has ended. */
   #probe(client: ClientConnection): void {
     if (this.#isOver || this.#disconnectTimer !== null) return;
     client.write('BEGIN', [['transaction', probeId]]);
@@ -178,7 +185,8 @@ export class RemoteConnection {
   #receive(frame: Frame): void {
     const { rabbit, listed, clock, admits } = this.#ports;
     const id = frame.header('message-id') ?? '';
-    const [subscription, destination] = [this.#idIn(frame, 'subscription'), frame.header('destination') ?? ''];
+    const subscription = this.#idIn(frame, 'subscription');
+    const destination = frame.header('destination') ?? '';
     const exchange = this.#exchanges.get(subscription);
     const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
     const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);
@@ -235,7 +243,9 @@ export class RemoteConnection {
       ['x-priority', String(subscriptionPriority)],
     ];
     if (selector !== null) headers.push(['selector', selector]);
-    if (this.#ports.converted.includes(destination)) headers.push(['transformation', 'jms-json']);
+    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. All topics of
+    // the connection would lose messages, so a topic asks for no conversion.
+    if (this.#ports.converts && !isTopic(destination)) headers.push(['transformation', 'jms-json']);
     // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
     // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
     // so it requests no receipt.
