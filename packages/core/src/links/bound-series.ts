@@ -9,7 +9,7 @@ export interface ReleasedMessages<T> {
   readonly gone: readonly { readonly item: T; readonly number: number }[];
   /**
    * Messages that return to their old place at this broker. `reason` is why the receiver has refused the message; null:
-   * the series has ended before the receiver answered for the message.
+   * the series has ended, and the receiver has neither stored nor refused the message.
    */
   readonly back: readonly { readonly item: T; readonly reason: RefusedNumber['reason'] | null }[];
 }
@@ -65,6 +65,8 @@ export class BoundSeries<T> {
    * - The messages that the receiver refused up to that number were back in their queues when the sender chose this
    *   message, so this message does not overtake them. The number is therefore fixed at the binding, however late and
    *   often the message is sent.
+   *
+   * `number` must be bound.
    */
   settledFor(number: number): number {
     return this.#settledAtBinding[number - this.#settled - 1]!;
@@ -118,6 +120,8 @@ export class BoundSeries<T> {
   /**
    * The receiver has ended the series after `received` and accepts no further number. Afterwards no message is bound. A
    * broker restored from a backup may have assigned fewer numbers than the receiver reports.
+   *
+   * The messages up to `received` are settled as by `settle`, and all later ones are `back`.
    */
   end(received: number, refused: readonly RefusedNumber[]): ReleasedMessages<T> {
     const { gone, back } = this.settle(Math.min(received, this.last), refused);
@@ -127,6 +131,7 @@ export class BoundSeries<T> {
     return { gone, back: [...back, ...rest] };
   }
 
+  /** Moves `#settled` to `number`, and removes and returns the messages up to it. */
   #releaseUpTo(number: number): T[] {
     const count = number - this.#settled;
     this.#settled = number;

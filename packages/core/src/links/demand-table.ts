@@ -41,13 +41,16 @@ export class DemandTable<T extends { readonly broker: string }> {
     return known === undefined ? [] : [known];
   }
 
-  /** The patterns that cover the name. */
+  /**
+   * The patterns in the table that *cover* the name: they match it, or all that it matches if it has wildcards itself.
+   */
   patternsOf(name: string): readonly string[] {
     if (!isWellFormedName(name)) return [];
     const subtrees = this.#subtreeCount === 0 ? [] : subtreesOf(name).filter((pattern) => this.has(pattern));
     const found = [...subtrees, ...this.#patterns.find(name)];
     if (!hasWildcard(name)) return found;
-    // The name of a virtual topic's queue can have wildcards, which both searches have taken for plain levels.
+    // A queue that collects the messages of a virtual topic can have wildcards in its name. Both searches have taken
+    // them for plain levels, so the results are checked again.
     return [...new Set(found)].filter((pattern) => DestinationPattern.parse(pattern)?.covers(name) === true);
   }
 
@@ -61,6 +64,7 @@ export class DemandTable<T extends { readonly broker: string }> {
     return values;
   }
 
+  /** Adds the value, or replaces that of the same destination and broker. */
   set(destination: string, value: T): void {
     const known = this.#byDestination.get(destination);
     if (known === undefined) {
@@ -106,6 +110,7 @@ function isSubtree(destination: string): boolean {
 function subtreesOf(name: string): readonly string[] {
   const dotted = `${name}.`.slice(0, subtreeLengthMax - '>'.length);
   const subtrees: string[] = [];
+  // The first level begins after the prefix, such as `/topic/`.
   let levelStart = prefixOf(name).length;
   // No valid pattern has an empty level, so the search ends at one.
   for (let dot = dotted.indexOf('.', levelStart); dot > levelStart; dot = dotted.indexOf('.', levelStart)) {

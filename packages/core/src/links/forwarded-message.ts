@@ -28,7 +28,7 @@ export interface ForwardWay {
   readonly path: readonly string[];
 }
 
-/** What a link needs to route a message of a forward queue without its record. Immutable. */
+/** What a link needs to route a message of a forward queue without reading it from the log. Immutable. */
 export interface Forward {
   /** Messages that have come the same way share one object (`ForwardWays.share`). */
   readonly way: ForwardWay;
@@ -42,6 +42,7 @@ export interface Forward {
 
 /** One copy of a forward queue's message, addressed to one or more brokers. Immutable. */
 export interface TopicCopy extends ForwardWay, Pick<Forward, 'arrivedMs'> {
+  /** The position of the message's *record*: the entry of this broker's log that has its headers and body. */
   readonly position: LogPosition;
   /** Header block and body together, in bytes. */
   readonly size: number;
@@ -62,7 +63,10 @@ export function isRenumbered(to: readonly ForwardingTarget[]): boolean {
   return to.some(([, number]) => number > renumberedFrom);
 }
 
-/** What has happened to a queue's message at the previous brokers. */
+/**
+ * What has happened to a queue's message at the previous brokers. A *dead letter* is a message that a broker has given
+ * up delivering, and has moved to a dead letter queue.
+ */
 export interface DeliveryHistory {
   /** How many deliveries those brokers have counted. Absent: 0. */
   readonly deliveries?: number;
@@ -120,7 +124,8 @@ export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: nu
 
 /**
  * Removes the expiry time of a received dead letter, which must not expire again. A message for a dead letter queue
- * counts as one even if the sender has not marked it.
+ * counts as one even if the sender has not marked it. Such a queue has a default name for dead letters, or its *policy*
+ * (its configured rules) names the queue itself as its dead letter queue.
  */
 export function withoutOldExpiry(
   message: ForwardedMessage,

@@ -6,6 +6,7 @@ import type { LinkFilterOptions } from './link-filter.ts';
 /** A link over which a broker sends, or would send if it were up. */
 export interface LinkExit {
   readonly peer: string;
+  /** The patterns that limit which destinations may use the link. With none, all destinations pass. */
   readonly filter: LinkFilterOptions;
   /** The `networkTTL` of the sending broker: the most hops that a message may travel from there. */
   readonly ttl: number;
@@ -27,6 +28,7 @@ export interface LinkList {
   readonly exits: readonly LinkExit[];
 }
 
+/** One exit of the list `from`. Its key in `Graph.into` is the broker to which it leads. */
 interface Edge {
   readonly from: LinkList;
   readonly filter: LinkFilter;
@@ -102,7 +104,10 @@ export class NetworkLinks {
     return true;
   }
 
-  /** Returns a copy in which these links of this broker have other filters. */
+  /**
+   * Returns a copy in which these links of this broker have other filters, for a preview of new settings. `filters` is
+   * by link. A filter of another virtual host than the link's is ignored.
+   */
   withFilters(filters: ReadonlyMap<string, LinkFilter>): NetworkLinks {
     const copy = new NetworkLinks();
     for (const list of this.#lists.values()) {
@@ -125,6 +130,7 @@ export class NetworkLinks {
   admits(destination: string, path: readonly string[]): boolean {
     if (path.length === 1) return true;
     const { into, hasFilters } = this.#graphOf(hostOf(destination));
+    // The hop from `path[i - 1]` to `to` passes if no link is known for it. That is always so for `i` 0.
     const passesTo = (to: string, i: number): boolean => {
       const edges = into.get(to)?.filter(({ from }) => from.kind !== 'own' && from.name === path[i - 1]) ?? [];
       return edges.length === 0 || edges.some(({ filter }) => filter.passes(destination));
@@ -151,8 +157,9 @@ export class NetworkLinks {
   }
 
   /**
-   * Whether filters stop the destination on every way to the broker. The `doubtful` brokers, and those that do not
-   * announce their links, are assumed to have an unfiltered link to `broker`.
+   * Whether filters stop the destination on every way to the broker. False if no way to it is known at all. `doubtful`:
+   * brokers that may have links which are unknown here. They, and the brokers that do not announce their links, are
+   * assumed to have an unfiltered link to `broker`.
    */
   stops(destination: string, broker: string, doubtful: readonly string[]): boolean {
     const host = hostOf(destination);
@@ -205,6 +212,7 @@ function findLinks(
   for (const [to, hops] of distances)
     for (const edge of into.get(to) ?? []) {
       const { kind, name } = edge.from;
+      // Skips an edge if the way would be too long, if the search has already reached its broker, or if it is closed.
       if (hops >= edge.hopsMax || (kind !== 'own' && distances.has(name)) || !isOpen(edge)) continue;
       if (kind === 'own') links.push(name);
       else distances.set(name, hops + 1);

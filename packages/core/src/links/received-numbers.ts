@@ -48,6 +48,7 @@ export class ReceivedNumbers {
     return this.#routes;
   }
 
+  /** Notes that the route has brought this number. It only decides which ranges are kept; `add` adds the number. */
   noteRoute(route: string, number: number): void {
     this.#routes.set(route, Math.max(number, this.#routes.get(route) ?? 0));
     if (this.#routes.size <= routesMax) return;
@@ -85,6 +86,7 @@ export class ReceivedNumbers {
 
   /** Once there are too many ranges, keeps only those within `nearRanges` of a route's highest number. */
   #forgetDistant(): void {
+    // This is the most that the filter below keeps: `nearRanges` on both sides of each of its `ends`.
     if (this.#ranges.length <= 2 * nearRanges * (this.#routes.size + 1)) return;
     // The lowest ranges are kept too, because a route that breaks before it has brought its first number is not in
     // `#routes`.

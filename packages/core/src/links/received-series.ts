@@ -22,11 +22,13 @@ export interface RefusedNumber {
 export interface SharedRefusal {
   /** The topics and patterns that feed the queue. */
   readonly topics: readonly string[];
+  /** The numbers of the refused transfers. */
   readonly numbers: readonly number[];
 }
 
 /** The receiver's progress in a series. */
 export interface SeriesProgress {
+  /** Names the sender and its link. `compareSeries` orders the series of one link: positive if the first is later. */
   readonly id: SeriesId;
   /** All numbers up to this one were stored or refused. */
   readonly received: number;
@@ -71,8 +73,9 @@ export class ReceivedSeries {
   }
 
   /**
-   * Notes the number. True: this entry stores the message or, with a refusal, rejects it. False: the entry has no
-   * effect. `settled`: the sender has processed the answers up to this number.
+   * Applies the log entry of one message. True: the entry stores the message or, with a `refusal`, rejects it. False:
+   * the entry has no effect. `settled`: the sender has processed the answers up to this number, so the refusals up to
+   * it are forgotten.
    */
   take(id: SeriesId, number: number, settled: number, refusal: TransferRefusal | null): boolean {
     if (!this.takes(id, number)) return false;
@@ -83,7 +86,10 @@ export class ReceivedSeries {
     return true;
   }
 
-  /** Makes `number` the next one of that series. It is for a damaged log, which may lack the earlier entries. */
+  /**
+   * Makes `number` the next one of that series. It is for a damaged log, which may lack the earlier entries. It never
+   * goes back to an earlier number or series, and does not reopen a series that has ended.
+   */
   skipTo(id: SeriesId, number: number): void {
     this.begin(id);
     const { ended, received } = this.#progress;

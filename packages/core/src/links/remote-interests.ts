@@ -33,7 +33,7 @@ export interface RemoteInterest {
   readonly via?: readonly string[];
 }
 
-/** The interests of one broker in one virtual host. */
+/** The interests of one broker in one *virtual host*, a separate space of names. A destination's name has its host. */
 export interface InterestGroup {
   readonly broker: string;
   readonly host: string;
@@ -49,7 +49,7 @@ export interface InterestGroup {
  */
 export class RemoteInterests {
   readonly #table = new DemandTable<RemoteInterest>();
-  /** By `keyInHost`. No group is empty. */
+  /** By broker and host (`keyInHost`). No group is empty. */
   readonly #groups = new Map<string, InterestGroup & { readonly byDestination: Map<string, RemoteInterest> }>();
 
   get(destination: string, broker: string): RemoteInterest | undefined {

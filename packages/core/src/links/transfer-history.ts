@@ -10,7 +10,7 @@ export interface Transfer {
   /** The broker at the other end. */
   readonly broker: string;
   readonly number: number;
-  /** The message's id at this broker. */
+  /** The message's id at this broker, which is the position of its entry in the log. */
   readonly position: LogPosition;
 }
 
@@ -58,6 +58,7 @@ export class TransferHistory {
     this.#entriesMax = max;
   }
 
+  /** Records a transfer. Once the ring is full, it overwrites the oldest one. */
   note(path: TransferPath, number: number, position: number): void {
     this.#ring ??= new TransferRing(this.#entriesMax);
     const { positions, numbers, paths } = this.#ring;
@@ -93,6 +94,7 @@ export class TransferHistory {
     return this.#select(isWanted)[0]?.position ?? null;
   }
 
+  /** Returns an equal path of a recent entry if there is one, so that the ring keeps few objects alive. */
   #share(path: TransferPath): TransferPath {
     const known = this.#recentPaths.find(({ series, broker }) => broker === path.broker && isSame(series, path.series));
     if (known !== undefined) return known;

@@ -90,6 +90,9 @@ const addresseesBySeries = new WeakMap<object, Addressees>();
 /**
  * False if no broker that the link's copies are for has a route. That is the usual case for a branch that is away, and
  * the answer then takes no look at the thousands of copies that its link may hold.
+ *
+ * The cache is renewed only when the series gets a new number. It may therefore name brokers whose copies are settled
+ * or rerouted by now, so true means only that `canReroute` must look at the copies.
  */
 function reachesAddressee(local: LocalBroker, demand: NetworkDemand, link: string): boolean {
   const series = local.state.seriesOf(link);
@@ -107,7 +110,8 @@ function reachesAddressee(local: LocalBroker, demand: NetworkDemand, link: strin
 
 /**
  * Whether another link could now take a topic message that is bound to this one. Each turn asks this for each link that
- * is down.
+ * is down. The other link must have a free *window*, its limit on unconfirmed messages. Only the first copy for each
+ * topic and broker is tried.
  */
 export function canReroute(local: LocalBroker, demand: NetworkDemand, router: MessageRouter, link: string): boolean {
   if (!reachesAddressee(local, demand, link)) return false;
@@ -117,6 +121,7 @@ export function canReroute(local: LocalBroker, demand: NetworkDemand, router: Me
     for (const [broker] of to) {
       if (checked.has(`${destination} ${broker}`)) continue;
       checked.add(`${destination} ${broker}`);
+      // `linkTo` does not read `arrivedMs`, so the value is a placeholder.
       const other = router.linkTo({ destination, path, arrivedMs: -Infinity, bytes }, broker);
       if (other !== undefined && other.freeWindow(nowMs) > 0) return true;
     }
@@ -134,11 +139,12 @@ export function purgeBacklog(
   isOpen: (link: string) => boolean,
 ): void {
   const queues = new Set<string>();
+  // A forward queue that is empty now may have messages in flight, so the broker's interests name queues too.
   for (const one of local.state.interests.groups())
     if (one.broker === broker) queues.add(forwardQueueIn(one.host, broker));
   for (const one of local.forwards.queues()) if (one.broker === broker) queues.add(one.name);
   // The copies on links that are down return to the queues. Rerouting also leaves them bound to their links, until
-  // `release` deletes them.
+  // the receiver answers or an operator releases the link.
   for (const link of [...local.state.bound.keys()].filter((one) => !isOpen(one))) {
     const copy = [...reroutableCopies(local, link)].find(({ to }) => to.some(([one]) => one === broker));
     if (copy !== undefined && local.propose({ type: 'reroute', series: local.state.seriesOf(link)!.id }))

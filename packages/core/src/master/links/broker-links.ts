@@ -7,7 +7,11 @@ import type { LinkMessage } from './protocol/messages.ts';
 import type { ReplayDelay } from './routing/message-router.ts';
 
 /*
- * All links of a logical broker, as their caller on the master's node uses them. The caller only makes connections:
+ * The types between `MasterLinks`, which runs all links of a broker, and its caller: the connections that the caller
+ * provides, the options, and the reports for operators. A *link* carries messages to and from one other broker. A
+ * *logical broker* is a cluster of nodes, and a *mastership* is the time in which one of them is its master.
+ *
+ * The caller runs on the master's node, and only makes connections:
  *
  *   const local = broker.master?.links;        // null unless this node is a master that can write
  *   // Until it succeeds, once per mastership:
@@ -65,17 +69,23 @@ export interface MasterLinksOptions extends BrokerLinksOptions {
   /** Maximum memory for the *demand* of other brokers: their announcements of the destinations that they want. */
   readonly demandBytesMax: number;
   /**
-   * Decides whether a link of that virtual host may call `renew` now, and returns the result. `renew` raises this
-   * broker's *incarnation*, the number by which other brokers tell its present data from data that it has lost.
+   * Limits how often the links of one virtual host raise this broker's *incarnation*, the number by which other brokers
+   * tell its present data from data that it has lost. `renew` proposes that. `pace` calls it unless the host has to
+   * wait, and returns true only if it has called `renew` and `renew` has returned true.
    */
   readonly renewals: { pace(host: string, renew: () => boolean): boolean };
   /**
-   * Marks the header block of a message for `A::Q`, the queue `Q` qualified by the address `A`, so that the message
-   * does not reach the subscribers of `Q`.
+   * Returns a copy of the header block with a mark that keeps the message from the subscribers of `Q`.
+   *
+   * A queue can have a *qualified name* `A::Q`, as in Artemis, where the prefix `A` is called its *address*. The
+   * subscribers of plain `Q` normally get the messages of `A::Q` too, so such a message could get around a link's
+   * filter that stops `Q`. The link therefore calls this for each message that it receives for `A::Q` if its filter
+   * stops `Q`. The marked message waits for a subscriber of `A::Q`.
    */
   readonly markWithheld: (headerBlock: Uint8Array) => Uint8Array;
 }
 
+/** The options of one link, for `MasterLinks.add`. */
 export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants'> {
   /**
    * Clients of this broker have priority, and the link gets what exceeds their capacity. Otherwise both are served
@@ -84,7 +94,10 @@ export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants
   readonly preferLocal: boolean;
 }
 
-/** Another broker with demand for a queue, and how many messages it can take now over the shortest route. */
+/**
+ * Another broker with demand for a queue, and how many messages it can take now over the shortest *route*, the path by
+ * which that demand has arrived.
+ */
 export interface RemoteCapacity {
   readonly link: string;
   readonly broker: string;
@@ -94,7 +107,7 @@ export interface RemoteCapacity {
   readonly isPaused?: boolean;
   /** Its consumers take only the messages that match one of these. Absent or null: they take all. */
   readonly selectors?: readonly string[] | null;
-  /** The link takes the queue's messages without demand. */
+  /** The link's settings name the queue, so the link takes its messages without demand. */
   readonly isStatic: boolean;
   /** The largest message that takes the link. Absent: there is no limit. */
   readonly messageBytesMax?: number;
@@ -111,7 +124,7 @@ export interface LinkRefusal extends RefusedLane {
   readonly broker: string;
 }
 
-/** A link between two other brokers, in either direction. `from` is at most as far away as `to`. */
+/** A link between two other brokers, in either direction. `from` is at most as many hops from this broker as `to`. */
 export interface FurtherLink {
   readonly from: string;
   readonly to: string;

@@ -29,13 +29,14 @@ export interface LinkContext {
   /** The links that were added, by name, whether they are up or not. Only `LinkRunner` changes these three maps. */
   readonly links: Map<string, Link<ForwardedMessage>>;
   readonly linkOptions: Map<string, BrokerLink>;
+  /** What each link has yet to write to its connection. */
   readonly outboxes: Map<string, LinkOutbox>;
 
   /** Which broker wants which destination, and the best route to it. */
   readonly demand: NetworkDemand;
-  /** Turns the demand for topics into interests in the log, which outlast the routes. */
+  /** Turns the demand for topics into *interests*: entries of the log that outlast the routes. */
   readonly interests: InterestSynchronizer;
-  /** Keeps backlogs from a broker that has returned without its data. */
+  /** Withholds the topic messages that wait for a broker if that broker has returned without its data. */
   readonly replaced: ReplacedBrokers;
   /** Chooses the link for a message. */
   readonly router: MessageRouter;
@@ -82,6 +83,9 @@ export function createLinkContext(local: LocalBroker, self: LinkedBroker, option
     isDeclared: (queue) => local.demand.isDeclared(queue),
     now: () => local.now(),
   });
+  // The synchronizer asks these questions before it ends an interest. `isCutOff`: the broker is reached, but the links'
+  // filters stop the topic on every way to it. `isKept`: the interest is of a former cluster with that broker's id,
+  // whose messages are kept.
   const interests = new InterestSynchronizer(demand, local.state.interests.groups(), holdMs, local.now(), {
     hasFilters: (host) => local.forwards.networkLinks.hasFilters(host),
     isCutOff: (interest) => isCutOff(local.forwards, demand, interest),

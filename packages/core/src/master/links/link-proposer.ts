@@ -53,9 +53,13 @@ export class LinkProposer {
     this.#ports = ports;
   }
 
-  /** False: the log accepts nothing now. */
+  /**
+   * Appends the entry to the log. It is *in flight* until it is committed and applied to the state. False: the log
+   * accepts nothing now.
+   */
   propose(entry: LinkEntry): boolean {
     if (!this.#propose(entry)) return false;
+    // Only the entries that open a series or bind messages have `link`. `position` is that of the last proposal.
     if ('link' in entry) this.#lastChanges.set(entry.link, this.#ports.proposer.position);
     return true;
   }

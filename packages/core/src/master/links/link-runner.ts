@@ -33,7 +33,9 @@ export class LinkRunner {
   hasRenewedIncarnation = false;
   readonly #context: LinkContext;
   readonly #connections: ConnectionPort;
+  /** Delivers and passes on the messages that do not go through the log. */
   readonly #unstored: UnstoredRouter;
+  /** Notes since when each broker is unreachable. */
   readonly #outages: SourceOutages;
 
   constructor(context: LinkContext, connections: ConnectionPort, unstored: UnstoredRouter, outages: SourceOutages) {
@@ -90,6 +92,7 @@ export class LinkRunner {
     const reason = `message ${unreadable} of the series can't be read from the log`;
     outbox.clear();
     this.#connections.close(name, reason);
+    // `refused` makes the link count a failure of that message, as if the receiver had been unable to read it.
     this.step(name, { type: 'disconnected', reason, refused: unreadable });
   }
 
@@ -100,10 +103,12 @@ export class LinkRunner {
         this.#connections.connect(name);
         break;
       case 'close':
+        // What is ready still goes out before the connection ends.
         this.sendPending(name);
         outboxes.get(name)!.clear();
         this.#connections.close(name, action.reason);
         break;
+      // `send` has a message of the protocol, and `sendBound` the number of a stored message.
       case 'send':
       case 'sendBound':
         outboxes.get(name)!.push(action);
@@ -134,8 +139,9 @@ export class LinkRunner {
   }
 
   /**
-   * `A::Q` is the queue `Q`, qualified by the address `A`. A message for it reaches the subscribers of `Q` only if the
-   * link's filter passes `Q`.
+   * A queue can have a qualified name `A::Q`, and the subscribers of plain `Q` normally get its messages too. That must
+   * not be a way around the link's *filter*, which limits the destinations that may use the link. So if the filter
+   * stops `Q`, this returns the message with a mark that withholds it from those subscribers.
    */
   #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
     const { linkOptions, options } = this.#context;
@@ -145,8 +151,8 @@ export class LinkRunner {
   }
 
   /**
-   * Proposes a new incarnation. If `renewals.pace` or the log does not permit that now, the link asks again after its
-   * next connection.
+   * Proposes an incarnation above `known`, which the neighbour has reported for this broker. If `renewals.pace` or the
+   * log does not permit that now, the link asks again after its next connection.
    */
   #renewIncarnation(name: string, known: number): void {
     if (this.hasRenewedIncarnation) return;
@@ -163,6 +169,7 @@ export class LinkRunner {
         return series === null || releasedSeries.has(series) ? null : series;
       },
       received: (key) => local.state.received.get(key)?.progress,
+      // A message of a topic, or a reply, is *addressed*: it names its brokers, and needs no demand behind the link.
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
       ...peerStore(local, links, name, (link) => this.#hostOf(link)),
       refusalFor: (message) => local.admission.refusalOf(message),

@@ -54,7 +54,8 @@ export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link:
 
 /**
  * The series that arrive over links that other brokers open. A series has its sender's name for the link, so a name
- * with the separator means that this broker has opened the link.
+ * with the separator means that this broker has opened the link. Series that have ended, and those from a product other
+ * than Lockstep, are left out.
  */
 function incomingSeries(local: LocalBroker): readonly SeriesId[] {
   return local.state
@@ -89,6 +90,9 @@ export function affectsFilters(local: LocalBroker, link: string): boolean {
  * link's filter. If another link with a narrower filter is added, messages that wait for the removed link count as
  * stopped on every way, and are dropped. And messages that the removed link's own filter stops would fill the *forward
  * queues*, in which topic messages wait for other brokers.
+ *
+ * So the link is needed if it can be a detour, if messages are bound to it or about to be, or if a broker behind it has
+ * a forward queue or a durable *interest*, the log's note that it wants a topic.
  */
 export function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
   if (
@@ -126,6 +130,7 @@ export function absentLinks(
     .map((name) => {
       const series = local.state.seriesOf(name);
       const list = local.forwards.networkLinks.ofLink(name);
+      // With neither a series nor a list, it is another broker's link, whose name begins with that broker's id.
       const peer = series?.peer.broker ?? list?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
       return {
         name,
@@ -166,7 +171,10 @@ export function findFurtherLinks(networkLinks: NetworkLinks): ReadonlyMap<string
 type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
 
 /**
- * Lists the brokers that take messages of the queue, and how many each takes now. `isDeclared`: it is declared here.
+ * Lists the brokers that take messages of the queue, and how many each takes now. A forward queue has at most one, the
+ * broker in its name. Any other queue has the brokers that have announced demand for it, and then its static links. A
+ * link that waits after a refusal has no room. `isDeclared`: the log here states, for example, that the queue collects
+ * the messages of a topic.
  */
 export function remoteCapacityFor(
   queue: string,
@@ -216,6 +224,10 @@ export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[
  * The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. A broker's
  * *incarnation* rises when it loses data. `since[0]` is the incarnation in which it has asked for a topic. A *twin* is
  * a second broker with the same id.
+ *
+ * - `receiverOf` returns the broker as the link's series records it, with a mark for any host but the default.
+ * - `latestIncarnation` returns the highest one that the link's series or the broker's interests have; 0: none.
+ * - `isTwin` tells whether another link of the host is connected to that id with another incarnation.
  */
 export function peerStore(
   local: LocalBroker,

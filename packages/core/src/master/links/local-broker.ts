@@ -45,6 +45,7 @@ import { TransferWriter } from './transfers/transfer-writer.ts';
 export class LocalBroker {
   /** What the log has committed about links. The links change it only through `propose` and the parts below. */
   readonly state: ReplicatedLinkState;
+  /** Proposes the entries about links. It builds on `#context.proposer`, which appends all entries of the master. */
   readonly proposer: LinkProposer;
   readonly demand: LocalDemandTracker;
   readonly capacity: LocalCapacityTracker;
@@ -63,6 +64,7 @@ export class LocalBroker {
   readonly checksInvariants: boolean;
   /** The logical broker's time, in milliseconds since the epoch. */
   readonly now: () => number;
+  /** True after `close`. The mastership goes on calling this object until the links ask for a new one. */
   isClosed = false;
   readonly #context: MasterContext;
   /** The incarnation for which `identify` has proposed a successor; null: it has proposed none. */
@@ -140,6 +142,7 @@ export class LocalBroker {
     this.#replacedIncarnation = self.incarnation;
     if (self.incarnation === 0) {
       this.#firstIncarnation = successor.incarnation;
+      // This broker had no incarnation, so this is its first. `through` matters only in a note about another broker.
       this.forwards.noteFounding({ name: ownFounding, incarnation: successor.incarnation, through: 0 });
     }
     return null;
@@ -155,7 +158,8 @@ export class LocalBroker {
    */
   get foundedAs(): number {
     const { links, messages } = this.#context.state;
-    // The offsets jump when a broker takes over the data of another history: by an import, a restore or a repair.
+    // The readers of streams name their place by an *offset*, a log position plus a base. The state notes a *jump* of
+    // that base when the broker takes over the data of another history: by an import, a restore or a repair.
     if (messages.streams.offsets.jumps.length > 0) return 0;
     return links.foundings.get(ownFounding)?.incarnation ?? this.#firstIncarnation;
   }
@@ -171,7 +175,8 @@ export class LocalBroker {
   /** Proposes an entry about links. False: the log accepts nothing now, and nothing has happened. */
   propose(entry: LinkEntry): boolean {
     if (!this.proposer.propose(entry)) return false;
-    // An *interest* is the log's note that another broker wants a topic.
+    // An *interest* is the log's note that another broker wants a topic. Non-stored messages that arrive from now on
+    // must be delivered after that entry, because a client here may reply to them on that topic.
     const addsInterest = entry.type === 'interests' && entry.changes.some(({ interest }) => interest !== null);
     if (addsInterest) this.unstored.noteInterest(this.#context.proposer.position);
     return true;
@@ -179,20 +184,34 @@ export class LocalBroker {
 
   // The mastership calls the following methods.
 
+  /**
+   * The *policies*, the configured rules of destinations, have changed. A policy can *retain* a topic's messages for
+   * later subscribers, and this broker then wants that topic even without a subscriber.
+   */
   handlePolicyChange(): void {
     this.demand.updateRetained();
   }
 
+  /**
+   * Brings the *records* (stored messages) that any part of the master has requested from the log, one for each
+   * position. Null: that record can't be read.
+   */
   handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.reader.handleRecords(positions, records);
     this.forwards.converted?.records.read(positions, records);
   }
 
+  /**
+   * Runs in each turn in which the master may dispatch, before the dispatcher gives messages to consumers. It proposes
+   * what has waited for the log, and updates the consumers that stand for links. A closed object must not propose, and
+   * only `binder` checks that itself.
+   */
   beforeDispatch(): void {
     if (!this.isClosed) this.forwards.flush();
     this.binder.applyChanges();
   }
 
+  /** Follows each `beforeDispatch` in the same turn. Proposes to bind what the dispatcher has given to links. */
   afterDispatch(): void {
     if (this.checksInvariants) this.#context.state.links.checkInvariants(this.#context.state.applied);
     this.binder.bindDispatched();

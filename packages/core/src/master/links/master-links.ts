@@ -68,6 +68,7 @@ export class MasterLinks {
 
   /**
    * Returns null until this broker's identity is committed, and all its nodes have reported their demand or are silent.
+   * Call it again in a later turn.
    */
   static open(local: LocalBroker, options: MasterLinksOptions, connections: ConnectionPort): MasterLinks | null {
     const self = local.identify(options.broker);
@@ -117,7 +118,8 @@ export class MasterLinks {
   notify(name: string, input: LinkInput<ForwardedMessage>): void {
     const state = this.#context.links.get(name)?.state;
     if (state === undefined) return;
-    // The remote broker has given up the previous connection, even if this side has not noticed.
+    // A link is `greeting` or `open` while it has a connection. The remote broker has then given up that connection,
+    // even if this side has not noticed.
     const replacesConnection = input.type === 'connected' && (state === 'open' || state === 'greeting');
     if (replacesConnection)
       this.#runner.step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
@@ -150,6 +152,8 @@ export class MasterLinks {
     this.#forwardTopics();
     this.#exchange.useNewCredit();
 
+    // An outbox holds clients' messages until the neighbour has been told of this broker's new subscriptions to topics,
+    // so that a reply finds its subscriber. Such an announcement is sent at once.
     for (const [name, outbox] of [...outboxes]) {
       if (outbox.awaitsAnnouncement) this.#runner.step(name, { type: 'announce' });
       this.#runner.sendPending(name);
@@ -157,6 +161,10 @@ export class MasterLinks {
     if (local.checksInvariants) this.#checkInvariants();
   }
 
+  /**
+   * Binds stored topic messages to each link, and then lets the non-stored ones go that precede the first stored one
+   * that still waits. `read` does the binding, and returns that message's log position.
+   */
   #forwardTopics(): void {
     const { local, links, outboxes } = this.#context;
     this.#forwards.beginTurn();
@@ -182,6 +190,7 @@ export class MasterLinks {
   get nextTurnInMs(): number {
     const { local, links, demand, interests, proposals } = this.#context;
     if (this.#exchange.isFlushDue || demand.hasMoreChanges || !interests.hasCopiedAll) return 0;
+    // The log has not accepted some proposals, so they are tried again after a pause.
     if (!proposals.isEmpty) return retryMs;
     let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
     for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);
@@ -298,6 +307,7 @@ export class MasterLinks {
     for (const host of demand.reachedIn(broker)) {
       const queue = forwardQueueIn(host, broker);
       topics += replaced.handOver(queue);
+      // The links have passed over the kept messages, and must look again at those of all topics (null).
       this.#forwards.reconsider(queue, null);
     }
     return topics;

@@ -24,7 +24,11 @@ export class AnnouncedRoutes {
   /**
    * Returns the memory that the routes use now, and what an announcement over `link` would add. `links` is the number
    * of open links to which this broker passes routes on. An announcement with `isComplete` replaces all routes of its
-   * link. Otherwise `set` adds or replaces routes, and `unset` removes them.
+   * link. Otherwise `set` adds or replaces routes, and `unset` removes them. `mayUse` says whether this broker would
+   * keep a route.
+   *
+   * The result is in bytes: `all` for the routes of all links, `own` for those of `link`, and `added` for the change,
+   * which can be negative. `RouteCost.add` counts a route in (1) or out (-1), and ignores undefined.
    */
   measure(
     link: string,
@@ -133,7 +137,10 @@ export class AnnouncedRoutes {
   }
 }
 
-/** Negative: `left` is better. `since` orders the changes of the broker's demand, and the link's name breaks a tie. */
+/**
+ * Negative: `left` is better. The later `since` wins, which orders the changes of the broker's demand. Then the shorter
+ * path wins, and the link's name breaks a tie.
+ */
 function compareFound(left: FoundRoute, right: FoundRoute): number {
   const order = compareStamps(right.route.since, left.route.since) || comparePaths(left.route.path, right.route.path);
   return order || (left.link < right.link ? -1 : 1);

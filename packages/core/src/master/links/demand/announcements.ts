@@ -2,6 +2,10 @@ import type { DemandAnnouncement, BrokerAnnouncement, DemandRoute } from './dema
 import { inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 import { presenceIn } from './demand-route.ts';
 
+/**
+ * Returns the current route as the neighbour should know it; undefined: it should know none. Routes are compared by
+ * identity, so an unchanged route must be the same object each time, or it is announced again.
+ */
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
 /**
@@ -39,8 +43,8 @@ export interface AnnouncementProgress {
  * Invariants:
  *
  * - A route that differs from `#announced` is marked in `#batch`, `#changes` or `#unlisted`.
- * - A broker's general route follows its other routes, because the neighbour then ends the durable demand that was not
- *   named.
+ * - A broker's general route follows its other routes. The neighbour keeps *durable* demand, such as that of a durable
+ *   subscription, even without a route. When the general route arrives, it ends such demand that was not named before.
  */
 export class Announcements implements AnnouncementProgress {
   /** The destinations of the general route, and of the route for replies, in the virtual host of the link. */
@@ -58,9 +62,10 @@ export class Announcements implements AnnouncementProgress {
   readonly #unlisted = new Map<string, () => Iterable<string>>();
   /** The number of `#batch`, or of the last one; 0: none has begun. */
   #batchNumber = 0;
+  /** Begins at 1, so that the first announcement is due even if no route is marked. */
   #awaitedBatch = 1;
   /** The first announcement has had its last part. */
-  #isComplete = false;
+  #hasSentLastPart = false;
 
   /** `host`: the virtual host of the link. */
   constructor(host: string) {
@@ -120,8 +125,15 @@ export class Announcements implements AnnouncementProgress {
   }
 
   /**
-   * Returns about `routesMax` changes for the neighbour; null: there are none. `routeOf`: the current route as the
-   * neighbour should know it. `mayComplete` false: more parts of the first announcement follow in any case.
+   * Returns the next part, with about `routesMax` changes; null: it has nothing to tell. It begins a new batch if the
+   * last one has ended. `mayComplete` is false while this broker does not know all of its own demand, as after a change
+   * of master. The first announcement then stays open, even beyond the end of its batch.
+   *
+   * The result is one of these:
+   *
+   * - An ordinary part, before or after the end of the first announcement.
+   * - The whole first announcement in one part (`isComplete`), even if it is empty.
+   * - The last of several parts of the first announcement (`isLastPart`), even if it is empty.
    */
   next(routeOf: RouteOf, routesMax: number, mayComplete: boolean): DemandAnnouncement | null {
     const isFirst = this.#batchNumber === 0;
@@ -137,9 +149,9 @@ export class Announcements implements AnnouncementProgress {
       const announcement = this.#announceBroker(broker, part, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
-    if (this.#isComplete || this.#batch.size > 0 || !mayComplete)
+    if (this.#hasSentLastPart || this.#batch.size > 0 || !mayComplete)
       return brokers.length > 0 ? { isComplete: false, brokers } : null;
-    this.#isComplete = true;
+    this.#hasSentLastPart = true;
     // `isComplete` tells the neighbour to replace all that it knows, so it fits only an announcement in one part.
     return isFirst ? { isComplete: true, brokers } : { isComplete: false, isLastPart: true, brokers };
   }
@@ -156,6 +168,8 @@ export class Announcements implements AnnouncementProgress {
     for (const changes of [this.#batch, this.#changes])
       for (const [broker, destinations] of changes) {
         if (destinations.has(this.#temporary)) moveChange(changes, parts, broker, this.#temporary);
+        // The general route of an unlisted broker must stay, because it keeps the broker in the batch until `#list` has
+        // added its other routes.
         const isListed = !this.#unlisted.has(broker);
         if (isListed && destinations.has(this.#presence) && routeOf(broker, this.#presence) === undefined)
           moveChange(changes, parts, broker, this.#presence);
@@ -176,6 +190,7 @@ export class Announcements implements AnnouncementProgress {
         if (left-- === 0) return;
         moveChange(this.#batch, parts, broker, destination);
       }
+      // Only the general route can be left.
       if (destinations.size === 0) continue;
       if (left-- === 0) return;
       // If the general route has changed again, it moves to the next batch, because it must follow that batch's routes
@@ -194,7 +209,12 @@ export class Announcements implements AnnouncementProgress {
 
   /**
    * Compares the marked routes of a broker with what the neighbour knows, and returns the differences. A route whose
-   * `want` is null says that the demand has ended, while `unset` only says that the route is gone.
+   * `want` is null says that the demand has ended, while `unset` only says that the route is gone. It also updates
+   * `#announced`. Each destination has up to three routes:
+   *
+   * - `known` is what the neighbour has.
+   * - `route` is what it gets now.
+   * - `lastMarked` is the latest one that `markChanged` was given, in this batch or for the next. It may be gone.
    */
   #announceBroker(
     broker: string,
@@ -205,17 +225,18 @@ export class Announcements implements AnnouncementProgress {
     this.#announced.set(broker, announced);
     const set: DemandRoute[] = [];
     const unset: string[] = [];
-    const later = this.#changes.get(broker);
-    for (const [destination, earlier] of destinations) {
-      const last = later?.get(destination) ?? earlier;
+    const nextBatch = this.#changes.get(broker);
+    for (const [destination, marked] of destinations) {
+      const lastMarked = nextBatch?.get(destination) ?? marked;
       const known = announced.get(destination);
       let route = routeOf(broker, destination);
       if (route === known) continue;
-      if (route === undefined && known?.want !== null && last?.want === null) {
+      if (route === undefined && known?.want !== null && lastMarked?.want === null) {
         // The demand has ended, and this broker has forgotten the route before it could announce that end. The end is
         // still announced first, because the neighbour would otherwise go on keeping the topic's messages for that
-        // broker.
-        route = { ...last, path: known!.path };
+        // broker. The new mark makes the next batch unset the route. `known` is defined, because it differs from
+        // `route`, which is undefined.
+        route = { ...lastMarked, path: known!.path };
         this.markChanged(broker, destination);
       }
       if (route === undefined) {
@@ -231,6 +252,7 @@ export class Announcements implements AnnouncementProgress {
   }
 }
 
+/** Moves a mark that `from` has, and leaves no empty inner map there. A mark without a route keeps that of `to`. */
 function moveChange(from: Changes, to: Changes, broker: string, destination: string): void {
   const source = from.get(broker)!;
   const target = to.get(broker) ?? new Map<string, DemandRoute | undefined>();

@@ -24,7 +24,10 @@ const routeBytes = 8;
  */
 export class BestRoutes {
   readonly #table = new DemandTable<FoundRoute>();
-  /** Results of `routesFor` since the last change, because routing calls it for each message. */
+  /**
+   * Results of `routesFor` since the last change, because routing calls it for each message. The cache limits its
+   * memory, so each result is stored with its size in bytes.
+   */
   readonly #cache = new BoundedCache<readonly FoundRoute[]>();
 
   /** Whether any broker has a route for exactly that name. */
@@ -36,6 +39,7 @@ export class BestRoutes {
     return this.#table.get(destination, broker);
   }
 
+  /** Replaces the route of that broker and destination. It compares nothing: the caller passes the best one. */
   set(found: FoundRoute): void {
     this.#cache.clear();
     this.#table.set(found.route.destination, found);
@@ -89,6 +93,7 @@ export class LostRoutes {
   /** The same routes as `#routes`, by broker and destination, the earliest loss first. */
   readonly #lost = new Map<string, FoundRoute>();
 
+  /** Notes these routes as the latest losses. Each replaces an earlier loss of its broker and destination. */
   add(routes: readonly FoundRoute[]): void {
     for (const found of routes.slice(-routesMax)) {
       const { broker, route } = found;

@@ -45,6 +45,7 @@ export class CreditWatch {
   readonly #capacity: LocalCapacityTracker;
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
+  /** Tells whether a queue has messages that wait for a link to take them. */
   readonly #blocked: Pick<RemoteDemand, 'waitsForLink'>;
   /** By link, for the links that are up. */
   readonly #watched = new Map<string, WatchedKeys>();
@@ -110,6 +111,11 @@ export class CreditWatch {
 
   /**
    * Yields what this broker can accept over the link, for the credit keys that are due. `peer`: the link's other end.
+   * The link must be `open`. Each key has left the set that made it due, and then goes to one of these places:
+   *
+   * 1. To `polled`, if messages for it are not applied yet, or if it is a busy pattern.
+   * 2. To `busy`, if it is a busy queue.
+   * 3. Nowhere, if it is idle or has ended.
    */
   *receiverCapacities(link: string, peer: string): Iterable<ReceiverCapacity> {
     const watched = this.#watched.get(link)!;
@@ -128,10 +134,13 @@ export class CreditWatch {
         return waiting;
       });
       const acceptable = freeCapacity + forwardable;
+      // The link closes the credit of a key that has ended: the neighbour is not told of it, or nobody wants it.
       const isEnded = !this.#mayAnnounce(link, creditKey) || (acceptable === 0 && !this.#isWanted(creditKey, peer));
       // The queue's limits hold credit back until some of its messages are gone.
       const isLimited = queueRoom < acceptable || transitRoom < forwardable;
-      // The credit of a busy key may grow when messages leave the queue, so the key must be examined again.
+      // The credit of a busy key may grow when messages leave the queue, so the key must be examined again. A key is
+      // busy if it can accept nothing, if its consumers are more than half full, or if limits or a backlog hold it
+      // back.
       const isBusy = !isEnded && (acceptable === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
       busy.delete(creditKey);
       // `markCapacity` names only queues, so a busy pattern must be polled.

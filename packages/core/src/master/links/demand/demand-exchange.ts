@@ -25,6 +25,10 @@ import type { SourceOutages } from '../topics/source-outages.ts';
  * For example, Lyon announces /topic/news and /queue/jobs. The first becomes an entry of the log, from which on the
  * topic's messages are kept for Lyon. The second gives the queue a consumer that stands for the link.
  *
+ * The *dispatcher* gives the messages of queues to their consumers. `local.binder` keeps its consumers that stand for
+ * links, and `handleDemandChange` makes it look again at those of some queues. `creditWatch` notes the queues for which
+ * a link may have to grant credit.
+ *
  * Invariant: an announcement's interests are proposed before the link's next message, so that a reply to that message
  * finds its subscriber.
  */
@@ -41,7 +45,10 @@ export class DemandExchange {
     this.#outages = outages;
   }
 
-  /** Sets all known local demand, before the first link announces any. */
+  /**
+   * Sets all known local demand, before the first link announces any. The announcements lack their last part until
+   * `#complete`. The demand includes the replies to this broker's temporary destinations (`wantReplies`).
+   */
   start(): void {
     const { demand } = this.#context;
     demand.beginIncomplete();
@@ -63,6 +70,10 @@ export class DemandExchange {
     demand.complete();
   }
 
+  /**
+   * Sets what this broker announces about itself in the link's virtual host: that it wants replies, and where its links
+   * lead (`exitsIn`). `start` has asked for the replies in the default host.
+   */
   handleLinkAdded(link: BrokerLink): void {
     const { local, demand } = this.#context;
     const { host } = link.filter;
@@ -119,6 +130,8 @@ export class DemandExchange {
     // - If this announcement reports that some demand has ended, the next one may remove the route that says so.
     // - The memory check of the next announcement must count the interests of this one.
     this.applyRemoteDemand();
+    // After a change of master, a queue may wait for the link that had its exclusive consumer or one of its groups.
+    // That wait ends when all demand behind the link is known.
     if (completesDemand(announcement)) local.binder.handleLinkUp(link);
   }
 
@@ -148,6 +161,7 @@ export class DemandExchange {
     const demanded = demand.takeChanges();
     if (local.checksInvariants) for (const change of demanded) demand.checkRoute(change);
 
+    // Topic messages that a link has passed over in a forward queue may have a route over that link now.
     this.#forwards.handleDemandChanges(demanded);
     // The interests of a broker that has returned without its data are kept unchanged for a while. `released` has those
     // for which that has just ended.
@@ -157,6 +171,7 @@ export class DemandExchange {
 
     const queues = new Set<string>();
     for (const { destination, broker } of demanded) {
+      // A general route has come or gone, which may end or begin an outage of that broker.
       if (isPresence(destination)) this.#outages.update(broker, hostOf(destination));
       if (isQueueDemand(destination)) queues.add(destination);
     }
@@ -166,7 +181,11 @@ export class DemandExchange {
     this.isFlushDue = true;
   }
 
-  /** Lets the dispatcher use the credit that links have received, and the other links pass it on. */
+  /**
+   * Lets the dispatcher use the credit that links have received, and the other links pass it on. A link reports the
+   * credit keys (queues or patterns) that it can send again, and `remoteDemand` turns them into the queues that have
+   * waited for that link.
+   */
   useNewCredit(): void {
     const { local, links, remoteDemand, creditWatch } = this.#context;
     for (const [name, link] of links) {

@@ -41,7 +41,8 @@ export interface LocalDemand {
    *
    * It is 0 while the queue is paused, or while its only consumers are workers that are shutting down and finishing
    * their jobs. Other brokers must then send nothing, even if they have credit left. The consumers still keep their
-   * groups, and their rank as exclusive consumers.
+   * *groups*, the sets of messages that must all go to one consumer. They also keep their rank as *exclusive*
+   * consumers, of which only one gets the queue's messages at a time.
    */
   readonly credit: number | null;
   /** True if the demand continues while no client is connected. */
@@ -49,8 +50,8 @@ export interface LocalDemand {
   /** The clients' selectors. A message is wanted if any of them matches; null: some client accepts all messages. */
   readonly selectors: readonly string[] | null;
   /**
-   * Only for a pattern: the matching queues that it leaves out. These are the paused queues and the declared queues
-   * (`LocalDemandTracker.isDeclared`). Absent: there are none.
+   * Only for a pattern: the matching queues that it leaves out. These are the paused queues and the *declared* ones, of
+   * which the log states, for example, that they are exclusive or bound to a topic. Absent: there are none.
    */
   readonly except?: readonly string[];
   /**
@@ -120,7 +121,10 @@ export interface DemandRoute {
    * end; a queue's route is removed instead.
    */
   readonly want: BrokerDemand | null;
-  /** The *stamp* [incarnation, mastership, change]: when the demand began or ended. The later of two stamps wins. */
+  /**
+   * The *stamp* [incarnation, mastership, change]: when the demand began or ended. Stamps are compared from left to
+   * right, and the later one wins. `mastership` rises with each master of the broker, and `change` under one master.
+   */
   readonly since: DemandStamp;
   /**
    * The brokers on the path, from the next one to the one with the demand. Never empty; many routes share one array.

@@ -19,7 +19,7 @@ export interface LocalCapacity {
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
   readonly queueRoom: number;
-  /** Like `queueRoom`, for messages that no client here takes at once: see `ForwardLimits.countTransitRoom`. */
+  /** Like `queueRoom`, for messages that only pass through to a further broker: see `capacityFor`. */
   readonly transitRoom: number;
   /** Messages in the queue that no client holds; 0 for a pattern. */
   readonly waiting: number;
@@ -44,6 +44,7 @@ export class LocalCapacityTracker {
     this.#arriving = new ArrivingMessages(context.state);
   }
 
+  /** Stops the dispatcher from noting changes for `takeChangedCapacity`. */
   close(): void {
     this.#context.dispatcher.changedCapacity = null;
   }
@@ -77,6 +78,11 @@ export class LocalCapacityTracker {
     return { ...this.#capacityOfConsumers(destination), queueRoom: isPaused ? 0 : queueRoom, transitRoom };
   }
 
+  /**
+   * Adds up the windows of a queue's consumers; `#patterns` answers for a pattern. A consumer's `window` has the
+   * `messages` that it holds, of at most `messagesMax`. The queue's `list` includes the held messages. `getsDeliveries`
+   * is false while the consumer's node is not attached to this master, so its capacity is not free.
+   */
   #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueRoom' | 'transitRoom'> {
     const arriving = this.#arriving.countFor(destination);
     if (!hasWildcard(destination)) {

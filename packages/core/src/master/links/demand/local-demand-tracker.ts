@@ -51,7 +51,10 @@ export class LocalDemandTracker {
     this.#shareChangedSet();
   }
 
-  /** A topic whose policy retains messages has durable demand, as if it had a durable subscription. */
+  /**
+   * A topic's *policy*, its configured rules, can *retain* its messages for later subscribers. Such a topic has
+   * *durable* demand, which continues while no client is connected. Call it when the policies have changed.
+   */
   updateRetained(): void {
     const retained = new Set(this.#context.options.retainedTopics());
     for (const topic of [...this.#retained, ...retained]) this.#changed.add(topic);
@@ -97,6 +100,11 @@ export class LocalDemandTracker {
     return isNamedTopic(destination) ? this.#demandForTopic(destination) : this.#demandForQueue(destination);
   }
 
+  /**
+   * A topic or a pattern of topics has durable demand if it is retained, or if a declaration binds a queue to exactly
+   * that name. One declaration can list several names (`splitComposite`). Otherwise it has demand while it has a
+   * subscriber, while a detached node had one, or while any node is awaited.
+   */
   #demandForTopic(topic: string): LocalDemand | null {
     const { state, connections } = this.#context;
     const durable =
@@ -116,6 +124,14 @@ export class LocalDemandTracker {
    * The `credit` is the number of messages that the clients can hold: the sum of their prefetch windows. Demand with
    * the credit 0 makes other brokers send nothing, but the consumers here keep their message groups and their place as
    * the exclusive consumer. `selectors` null: all messages are wanted.
+   *
+   * The cases, in order:
+   *
+   * 1. A declared queue has no demand, unless it only collects.
+   * 2. A pattern has that of `#demandForPattern`.
+   * 3. A queue that waits for a node has provisional demand with the credit 0.
+   * 4. A queue without consumers has none.
+   * 5. Any other queue has that of its consumers.
    */
   #demandForQueue(destination: string): LocalDemand | null {
     // A declared queue normally announces no demand. If a subscription has *bound* the queue to a topic, the topic's
@@ -204,6 +220,7 @@ export class LocalDemandTracker {
 function isFinishingInOrder(consumer: DispatchConsumer): boolean {
   if (!consumer.isClosing || consumer.hasHandedOver) return false;
   const { list } = consumer.dispatch.queue;
+  // `find` moves the list's cursor to that message, and `group` is then its group; 0: it has none.
   const isOrdered = (position: number): boolean =>
     consumer.attributes.exclusive || (list.find(position) && list.group !== 0);
   return consumer.unacknowledged(list).some(isOrdered);

@@ -69,6 +69,7 @@ const endedMax = 1000;
 /** Routes of a broken link that `takeChanges` reports at a time. */
 const brokenPerTakeMax = 2000;
 
+/** The demand in a general route. `credit` null means no limit, and `selectors` null all messages. */
 const presence: BrokerDemand = { credit: null, durable: true, selectors: null, filters: [] };
 
 const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
@@ -101,6 +102,7 @@ export const isQueueDemand = (destination: string): boolean => !isPresence(desti
  */
 export class NetworkDemand {
   readonly options: NetworkDemandOptions;
+  /** Ranks the brokers whose exclusive consumers ask for all messages of a queue. */
   readonly claims: ExclusiveClaims = new ExclusiveClaims(this);
   /** This broker's own routes, by destination. */
   readonly #localRoutes = new Map<string, DemandRoute>();
@@ -124,23 +126,23 @@ export class NetworkDemand {
   readonly #filters = new WeakMap<DemandRoute, readonly LinkFilter[]>();
   /** By link, for the links that are up. */
   readonly #neighbours = new Map<string, Neighbour>();
-  /** The neighbours to which this broker passes on the routes of other brokers. The others learn only its own. */
+  /** The neighbours with a `hopsMax` above 1, which get the routes of other brokers. The others get only this one's. */
   readonly #relayedTo = new Map<string, Neighbour>();
   /** The queues and patterns of queues for which other brokers have routes. */
   readonly #remoteQueues = new Set<string>();
   readonly #announced = new AnnouncedRoutes();
   readonly #best = new BestRoutes();
+  /** The last routes of queues whose demand is gone, for operators. */
   readonly #lost = new LostRoutes();
   /** What `takeChanges` reports next: the brokers whose routes have changed, by destination. */
   readonly #changes = new Map<string, Set<string>>();
   /** The changes that broken links have caused. There can be too many for one turn, and none of them is urgent. */
   readonly #broken: { readonly broker: string; readonly destinations: string[] }[] = [];
-  /**
-   * Caches a route as neighbours learn it, and its path with this broker in front: all announcements share one copy.
-   */
+  /** Caches the results of `#forwardRoute`. `Announcements` needs the same object for an unchanged route. */
   readonly #forwardedRoutes = new WeakMap<DemandRoute, DemandRoute>();
   /** Caches the results of `#withoutLinks`. */
   readonly #routesWithoutLinks = new WeakMap<DemandRoute, DemandRoute>();
+  /** Caches each path with this broker in front, so that the routes of one path share one array. */
   readonly #forwardedPaths = new WeakMap<readonly string[], readonly string[]>();
 
   constructor(options: NetworkDemandOptions) {
@@ -191,7 +193,7 @@ export class NetworkDemand {
 
   /**
    * Withdraws this broker's demand even if none is known here. Topics need this for durable subscriptions that ended
-   * before this mastership.
+   * before this mastership. A queue's route is removed. A topic's stays with `want` null, up to `endedMax` of them.
    */
   endDemand(destination: string): void {
     if (!isTopicDemand(destination)) {
@@ -474,6 +476,7 @@ export class NetworkDemand {
     });
   }
 
+  /** Sets a general route with the stamp `#presenceSince`. Without `given`, an existing one keeps its demand. */
   #setPresence(destination: string, given?: BrokerDemand): void {
     const want = given ?? this.localDemand(destination) ?? { ...presence, ...this.#founded };
     this.#setLocalRoute({ destination, want, since: this.#presenceSince, path: this.#localPath });
@@ -527,6 +530,7 @@ export class NetworkDemand {
     }
   }
 
+  /** Marks the route for each neighbour that may learn it. `route`: the new one, if it is known. */
   #markChanged(broker: string, destination: string, route?: DemandRoute): void {
     // A subscription to a topic must reach the neighbour before the link's later messages, or a reply to one of them
     // could find no subscriber. `awaitRoute` makes these messages wait for the announcement.
@@ -552,6 +556,7 @@ export class NetworkDemand {
       : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (!isAnnounced(destination, filter) || (isCollecting(route) && isBridge)) return undefined;
+    // Another broker's route goes on if one more hop is allowed. This broker's general route waits for `complete`.
     if (!isLocal) return route.path.length < hopsMax ? this.#forwardRoute(route, best?.link) : undefined;
     if (!isPresence(destination)) return route;
     if (!this.isComplete) return undefined;

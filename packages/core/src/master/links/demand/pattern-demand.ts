@@ -93,6 +93,7 @@ export class PatternDemand {
     return except.size === 0 ? demand : { ...demand, except: [...except] };
   }
 
+  /** The credit of all subscribers of the pattern, at all nodes. `connections` has one element for each node. */
   totalCapacityOf(text: string): number {
     let subscribers = 0;
     for (const { topics } of this.#context.connections.values()) subscribers += topics.get(text) ?? 0;
@@ -116,13 +117,16 @@ export class PatternDemand {
   }
 
   /**
-   * Counts the queue's messages that consumers hold or will get. If messages wait although a consumer has
-   * capacity, that consumer has passed over them, and they do not count.
+   * Counts the queue's messages that consumers hold or will get. If messages wait although a consumer has capacity,
+   * that consumer has passed over them, and they do not count. Nor do the waiting messages of a paused queue.
+   * `inFlight` counts only the held messages, and `list` all of them.
    */
   #countDeliverable(name: string): number {
     const { state, dispatcher } = this.#context;
     const queue = state.queues.get(name);
     if (queue === undefined) return 0;
+    // A client is idle if it could receive a message now. One on *standby* cannot, because another consumer is the
+    // queue's exclusive one.
     const hasIdleClient = [...dispatcher.consumersOf(name)].some(
       (consumer) =>
         consumer.isClient &&
@@ -130,7 +134,7 @@ export class PatternDemand {
         consumer.window.hasCapacity &&
         !consumer.dispatch.exclusive.isStandby(consumer),
     );
-    // A client is idle if it could receive a message now. `isDispatching`: the dispatcher has not finished its search.
+    // `isDispatching`: the dispatcher has not finished its search, so the idle client may still get a message.
     const isPassedOver = queue.paused || (hasIdleClient && !dispatcher.isDispatching(name));
     return isPassedOver ? dispatcher.countConsumers(name).inFlight : queue.list.length;
   }
@@ -183,6 +187,7 @@ export class PatternDemand {
   /** Returns true if `except` has changed. */
   #examine({ pattern, except }: Subscribed, queue: string): boolean {
     const { declarations, queues } = this.#context.state;
+    // `keeps`: the queue is declared.
     const isClosed = declarations.keeps(queue) || queues.get(queue)?.paused === true;
     if (!isClosed) return except.delete(queue);
     if (except.has(queue) || pattern?.covers(queue) !== true) return false;

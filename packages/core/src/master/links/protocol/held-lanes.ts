@@ -69,7 +69,7 @@ interface Hold extends Lane {
   round: number;
   /** How many messages of the present round the link has not chosen yet. */
   left: number;
-  /** The size of the round after the retry. */
+  /** The size of the round after the retry: half of the round that was last refused, and at least 2. */
   resumedRound: number;
   /**
    * The length of the last pause; 0: only *copies* for several brokers were refused, each a single transfer of a topic
@@ -80,6 +80,7 @@ interface Hold extends Lane {
   retryMs: number;
   /** The time of the last refusal. */
   refusedMs: number;
+  /** Chooses the length of each pause from how many messages were stored since the last one. */
   readonly pace: LanePace;
   /** The refusal that has stopped the lane, until its pause is chosen; null: there is none. */
   refusal: { readonly atMs: number; readonly wasRetry: boolean } | null;
@@ -140,7 +141,10 @@ export class HeldLanes {
     return [...this.#holds.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** The remote broker has refused a transfer for these addressees. `shared`: the lanes that its refusal names. */
+  /**
+   * The remote broker has refused a transfer for these addressees. `shared`: the lanes that its refusal names. For each
+   * addressee, this stops those of the named lanes that have the destination, or else the destination's own lane.
+   */
   noteRefusal(destination: string, addressees: readonly string[], nowMs: number, shared: readonly Lane[] = []): void {
     for (const addressee of addressees) {
       const holdOf = (lane: string): Hold =>
@@ -227,6 +231,7 @@ export class HeldLanes {
       if (awaited.series === transfers.series && transfers.settled < Math.min(awaited.last, transfers.last)) break;
       this.#settling.delete(hold);
       choosePause(hold);
+      // The lane goes on at once if nothing of its round was refused, or if the refusal needs no pause.
       if (hold.round > 0 || hold.pauseMs === 0) released.push(this.#beginRound(hold));
       else {
         this.#pausing.add(hold);
@@ -241,7 +246,10 @@ export class HeldLanes {
     return released;
   }
 
-  /** Lists the lanes whose retry has not passed yet. */
+  /**
+   * Lists the lanes whose retry has not passed yet: it is still to come, or has been due for less than `staleMs`. Lanes
+   * without a pause are left out, because their refusal may have been for another broker.
+   */
   list(nowMs: number): readonly RefusedLane[] {
     return [...this.#all()]
       .filter(
@@ -256,6 +264,10 @@ export class HeldLanes {
       }));
   }
 
+  /**
+   * Lets the lane send its next round. After a refusal, that is the retry. After the retry, it has `resumedRound`
+   * messages, and each later one has twice as many as the one before. A round above `#roundMax` becomes Infinity.
+   */
   #beginRound(hold: Hold): Hold {
     let round = Math.max(1, 2 * hold.round);
     if (hold.round === 1 && hold.pauseMs === 0) {
@@ -265,6 +277,7 @@ export class HeldLanes {
     } else if (hold.round === 1) {
       round = hold.resumedRound;
       this.#allowRetries(hold.addressee, 2);
+      // A paused lane that waits for its turn may use these retries now.
       if (this.#pausing.size > 0) this.dueMs = 0;
     }
     hold.round = round > this.#roundMax ? Infinity : round;
@@ -284,6 +297,7 @@ export class HeldLanes {
     }
     let nextMs = Infinity;
     for (const hold of this.#pausing) {
+      // Only refused retries make a pause longer than the usual first one.
       const takesTurns = hold.pauseMs > this.#pause.ms && this.#pausing.size <= crowdedFrom;
       if (hold.retryMs > nowMs) nextMs = Math.min(nextMs, hold.retryMs);
       else if (takesTurns && this.#allowedRetries.get(hold.addressee) === 0)
@@ -302,7 +316,10 @@ export class HeldLanes {
     this.#allowedRetries.set(addressee, (this.#allowedRetries.get(addressee) ?? retriesPerPause) + more);
   }
 
-  /** Forgets the lanes that have not been refused for a long time. Returns when the next lane may be forgotten. */
+  /**
+   * Forgets the lanes that have not been refused for a long time. Returns when the next lane may be forgotten. A lane
+   * that is held now is never forgotten, and is looked at again after `staleMs`.
+   */
   #forgetOld(nowMs: number, released: Lane[]): number {
     const keptMs = this.size > crowdedFrom ? 0 : this.#pause.msMax;
     let nextMs = Infinity;
@@ -339,6 +356,10 @@ export class HeldLanes {
     return holds;
   }
 
+  /**
+   * Adds a hold that does not limit its lane yet. The lane is shared if its name is not the refused destination itself.
+   * That name is then a list of topics and patterns, which `splitComposite` takes apart.
+   */
   #add(destination: string, addressee: string, refusedDestination: string, nowMs: number): Hold {
     const topics = destination === refusedDestination ? null : splitComposite(destination);
     const lane = { destination, addressee, topics, refusedDestination };
@@ -365,6 +386,7 @@ export class HeldLanes {
   }
 }
 
+/** Sets the pause for the refusal that has stopped the lane, if any. The pause counts from the time of that refusal. */
 function choosePause(hold: Hold): void {
   if (hold.refusal === null) return;
   const { atMs, wasRetry } = hold.refusal;

@@ -88,7 +88,11 @@ export class IncomingMessages<M> {
     this.pump(nowMs, out);
   }
 
-  /** Returns false if the remote broker has not begun this series. */
+  /**
+   * Proposes the entry that stores or refuses the message. The log ignores a number that is not the next one, so a
+   * repeated transfer does no harm. `settled`: the sender has processed the replies up to that number. `creditKey`: the
+   * queue or pattern whose credit the message uses. Returns false if the remote broker has not begun this series.
+   */
   receiveTransfer(
     { series, number, settled, creditKey, isRetry: isMarked = false, message }: HandOver<M>,
     { isBridge }: LinkHello,
@@ -100,7 +104,9 @@ export class IncomingMessages<M> {
     if (!this.#isWaiting) this.#lastProgressMs = nowMs;
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
-    // A retry is the sender's first message after a refusal. The bridge to another product marks none.
+    // A retry is the sender's first message of a destination after a refusal, and ends the refusal of that
+    // destination's later messages. A *bridge*, the remote end of a link to another product, marks none. Undefined says
+    // so.
     const isRetry = isBridge === true ? undefined : isMarked;
     out.push({
       type: 'propose',
@@ -160,6 +166,7 @@ export class IncomingMessages<M> {
     if (this.#series === null) return;
     const progress = this.#store.received(receivedSeriesKey(this.#series));
     assert(progress !== undefined, 'a series is open only after its beginning is committed');
+    // `compareSeries` is positive if its first argument is the later series.
     const order = compareSeries(progress.id, this.#series);
     assert(order >= 0, 'the committed series of a sender never goes back');
     assert(order > 0 || this.#confirmedUpTo <= progress.received, 'only committed numbers are confirmed');

@@ -83,7 +83,10 @@ export class LinkCredit {
 /** How many messages of a destination or pattern a receiving broker can accept. Its grants follow from this. */
 export interface ReceiverCapacity {
   readonly creditKey: string;
-  /** Messages that local clients can take beyond those that this broker already holds. */
+  /**
+   * Messages that local clients can take beyond those that this broker already holds. A client's *capacity* is its
+   * prefetch: the number of messages that it may hold without acknowledging them.
+   */
   readonly freeCapacity: number;
   /** What `freeCapacity` would be if the clients held no messages. */
   readonly totalCapacity: number;
@@ -153,9 +156,12 @@ export class GrantedCredit {
       known = { limit: 0, received: 0, extra: 0, sample: { from: 0, to: 0, settled: 0, isShort: false } };
       this.#byKey.set(creditKey, known);
     }
+    // The received messages that are in the log.
     const stored = known.received - arriving;
-    // The stored messages that the clients have finished. A consumer that the dispatcher does not serve yet has no free
-    // capacity although it holds no messages, so the difference can be negative.
+    // An estimate of the stored messages that the clients have finished: all, less those that still use capacity. A
+    // consumer that the dispatcher does not serve yet has no free capacity although it holds no messages, so the
+    // difference can be negative. Local messages use capacity too, and forwarded ones count as finished. The estimate
+    // serves only to see whether it has risen during the sample.
     const settled = Math.max(0, stored - (totalCapacity - freeCapacity));
     // `freeCapacity` is what remains after all local messages are delivered. If half of the capacity is still free
     // although the clients have settled more messages, they work faster than messages arrive. That counts as waiting.

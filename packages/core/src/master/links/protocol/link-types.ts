@@ -16,6 +16,7 @@ import type { SendingStore } from './outgoing-messages.ts';
 import type { ReconnectDelay } from './reconnect-timer.ts';
 
 export interface LinkOptions {
+  /** This broker's id and incarnation. */
   readonly self: LinkedBroker;
   /** The name that the connecting side gives the link. */
   readonly name: string;
@@ -25,6 +26,7 @@ export interface LinkOptions {
   readonly sends: boolean;
   /** This side accepts messages, and announces its demand. */
   readonly takes: boolean;
+  /** Limits the destinations that may use the link, and names its *virtual host*, a separate space of names. */
   readonly filter: LinkFilter;
   /** The link's window in messages: how many may be bound to it before the remote broker confirms them. */
   readonly inFlightMax: number;
@@ -38,8 +40,9 @@ export interface LinkOptions {
   readonly admits?: (destination: string, bytes: number) => boolean;
   /** Bytes of stored messages that may be in flight however slow the line is. Absent: see `SendWindow`. */
   readonly windowBytesMin?: number;
+  /** The first (`ms`) and the longest (`msMax`) wait before the link connects again. */
   readonly reconnect: ReconnectDelay;
-  /** How long the link sends nothing of a lane after the remote broker has refused it. */
+  /** How long the link sends nothing of a lane after the remote broker has refused it: at first, and at most. */
   readonly refusalPause: ReconnectDelay;
   /**
    * The time between two announcements, or two parts of one. A new announcement goes sooner if messages wait for it.
@@ -72,7 +75,7 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
   canReroute(): boolean;
   /** Whether the broker has the memory for this announcement of the remote broker. */
   hasMemoryFor(announcement: DemandAnnouncement): boolean;
-  /** Returns the remote broker as the link's series records it. */
+  /** Returns the remote broker as the link's series records it: its id, its incarnation and its virtual host. */
   receiverOf(hello: LinkedBroker): LinkedBroker;
   /** Whether another link of the virtual host is connected to a broker with the same id and a different incarnation. */
   isTwin(peer: LinkedBroker): boolean;

@@ -140,7 +140,10 @@ export class Link<M> implements LinkCapacity {
     };
   }
 
-  /** When the next `tick` is due; Infinity: time alone changes nothing. */
+  /**
+   * When the next `tick` is due; Infinity: time alone changes nothing. A link that is down waits to connect again, or
+   * to `#reroute`. An open one waits for its log, its rate limit, its paused lanes and its next announcement.
+   */
   get nextMs(): number {
     if (this.#state !== 'open') {
       const rerouteAfterMs =
@@ -234,6 +237,7 @@ export class Link<M> implements LinkCapacity {
     return this.lanes.hasRefusedLately(queue, unaddressed);
   }
 
+  /** Whether the link's options let that queue use it without demand. */
   isStatic(destination: string): boolean {
     return this.#statics?.passes(destination) ?? false;
   }
@@ -343,6 +347,7 @@ export class Link<M> implements LinkCapacity {
     this.#retryMs = nowMs + this.#reconnect.nextDelayMs(rarely);
   }
 
+  /** Ends the connection because of the fault, and waits long before the next one. With null, it does nothing. */
   #fail(fault: LinkFault | null, nowMs: number, out: LinkAction<M>[]): void {
     if (fault === null) return;
     out.push({ type: 'close', reason: faultTexts[fault] });
@@ -424,6 +429,7 @@ export class Link<M> implements LinkCapacity {
     if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
   }
 
+  /** Opens the link and begins to announce, unless the remote broker's id or version is unacceptable. */
   #acceptHello(hello: LinkHello, nowMs: number, out: LinkAction<M>[]): void {
     // A *hosted id* contains `@`. This broker uses that form for its own keys (`lyon@shop`), so no broker may have it.
     if (isHostedId(hello.broker)) return this.#fail('protocol', nowMs, out);
@@ -431,6 +437,7 @@ export class Link<M> implements LinkCapacity {
     // A *twin* has the same id as the broker behind another link, but a different incarnation.
     if (this.#store.isTwin(hello)) return this.#fail('twin', nowMs, out);
     this.#lastPeer = hello.broker;
+    // The remote broker's version is too old for a link. Operators still see its id, in `#lastPeer`.
     if (hello.isTooOld === true) return this.#fail('too-old', nowMs, out);
     this.#peer = hello;
     this.#state = 'open';
@@ -453,6 +460,8 @@ export class Link<M> implements LinkCapacity {
       return;
     }
     if (this.#peer === null) return this.#fail('protocol', nowMs, out);
+    // A message can show that the remote broker knows a later incarnation of this broker. The check then asks for a new
+    // one in `out` if it believes that, and returns a fault, so that the message is not handled.
     const fault = checkIncarnation(this.#options.self, message, nowMs, out);
     this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
@@ -472,6 +481,15 @@ export class Link<M> implements LinkCapacity {
     }
   }
 
+  /**
+   * Returns the fault that must end the connection, or null. The messages are of these kinds:
+   *
+   * - To this side as the sender: `demand`, `grant` and `closeCredit` say what it may send. `progress`, `taken` and
+   *   `ended` answer its `begin`, `handOver` and `end`.
+   * - To this side as the receiver: `begin` and `end` open and end a series. `handOver` carries a stored message with
+   *   its number, and `pass` a non-stored one, which gets no answer.
+   * - `locate` and `located` find a transferred message for operators.
+   */
   #handleMessage(
     message: Exclude<LinkMessage<M>, LinkHello>,
     peer: LinkHello,
