@@ -31,10 +31,14 @@ import type { ReplicatedState } from '../replicated-state.ts';
  * - `new`: the message enters the queues, and their accounts count it.
  * - `returned`: it comes back from a link, so the accounts have counted it already.
  * - `oversized`: like `returned`, but the next broker has refused it for its size.
+ *
+ * Each queue takes its own reference to the record, so a caller that has one must still release it. `copy.to` lists the
+ * brokers, each with the message's number for it, by which that broker recognizes a repetition.
  */
 export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' | 'returned' | 'oversized'): void {
   const { links, messages, accounts } = state;
   const { topic, arrivedMs, position, size } = copy;
+  // `way` has the topic, the origin of the numbers, and the brokers passed. Messages with equal ones share the object.
   const way = messages.forwardWays.share(copy);
   // Messages expire only after `beginForwardQueues`; 0: never.
   const expiresAtMs = links.hasQueues ? copy.expiresAtMs : 0;
@@ -50,8 +54,9 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
     const traits = { deadLetter: null, expiresAtMs, notBeforeMs: 0, group: 0, forward };
     messages.retainShared(position, size);
     messages.add(queue, defaultPriority, position, size, sharedFlag, traits);
-    // The message is older than the entry that is being applied, so readers of the queue may have passed its place.
-    // `changes.late` tells the links, and exists only on the master.
+    // If the message is older than the entry that is being applied, readers of the queue may have passed its place.
+    // `lateArrivals` lets an operation such as a purge leave a message that has returned after it began. `changes.late`
+    // tells the links, and exists only on the master.
     if (how !== 'new' && position < state.applied) messages.lateArrivals.add(queue, position);
     if (position < state.applied)
       links.changes?.late.push({ queue: queue.name, position, isOversized: how === 'oversized' });

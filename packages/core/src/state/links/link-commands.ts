@@ -55,10 +55,14 @@ type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
  * `retainShared` takes such a reference, and `releaseShared` gives it up. A queue's *account* counts the messages that
  * enter and leave it, and still has a bound message. `links.changes` exists only on the master, and tells its links
  * what an entry has done. An *incarnation* is a number that rises when a broker loses data.
+ *
+ * A *refusal* is the receiver's reason for not storing a message: its `destination` has no room, the `message` itself
+ * is unacceptable, or the destination is `gone` for good.
  */
 export class LinkCommands {
   readonly #state: ReplicatedState;
   readonly #links: ReplicatedLinkState;
+  /** The entries that a damaged log lacks. `lastPosition` is that of the latest one so far. */
   readonly #lost: LostEntries;
   /** In a damaged log: the position of the last message that each series has accepted. */
   readonly #lastTaken = new Map<ReceivedSeries, number>();
@@ -97,6 +101,7 @@ export class LinkCommands {
         break;
       }
       case 'endSeries': {
+        // Like `settleSeries`, but the messages above `received` return too, and the link has no series afterwards.
         const bound = this.#findBound(entry.series);
         if (bound === undefined) break;
         links.bound.delete(entry.series.link);
@@ -107,10 +112,12 @@ export class LinkCommands {
         this.#reroute(entry.series);
         break;
       case 'beginReceived':
+        // At the receiver: the sender's series replaces the earlier ones of its link.
         this.#adoptProgress(entry.series);
         this.#findReceived(entry.series).begin(entry.series);
         break;
       case 'endReceived':
+        // At the receiver: it accepts no further number, so the sender can take the remaining messages back.
         this.#adoptProgress(entry.series);
         this.#findReceived(entry.series).end(entry.series);
         break;
@@ -122,12 +129,16 @@ export class LinkCommands {
         this.#bindTopics(entry);
         break;
       case 'beginForwardQueues':
+        // From here on, forward queues have accounts, and their new messages can expire.
         return beginForwardQueues(this.#state);
       case 'founding':
+        // Notes that a broker was set up with empty data, or deletes that note.
         return setFounding(links.foundings, entry.founding);
       case 'route':
+        // Records where a link of this broker, or the links of another broker, lead and what their filters admit.
         return void links.networkLinks.set(entry.route);
       case 'interests':
+        // An *interest* says that another broker wants a topic.
         for (const change of entry.changes) links.setInterest(change);
         break;
     }
@@ -136,11 +147,19 @@ export class LinkCommands {
   /**
    * Applies a `takeOver` command, starting after its type. `read` reads its message. True: the message is new and goes
    * to local subscribers of a topic.
+   *
+   * The first case that fits applies:
+   *
+   * 1. The number is not the next one of an open series (`take`): the entry has no effect.
+   * 2. The entry has a refusal: only the number and the refusal are recorded.
+   * 3. The message is a queue's: it is stored.
+   * 4. The message is a topic's or a reply: it is stored here if it is new, and relayed to the other brokers it names.
    */
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
     // Skips the length of the head.
     input.number();
     const routing = readReceivedMessageHead(input);
+    // `settled`: the sender has processed the answers up to this number, so their refusals can be forgotten.
     const { series, number, settled, refusal } = routing;
     const received = this.#findReceived(series);
     // A lost entry may have had the previous numbers, so the first transfer after it may leave a gap.
@@ -150,6 +169,7 @@ export class LinkCommands {
     if (followsLoss) this.#lastTaken.set(received, position);
     if (refusal !== null) return false;
     const history = type === commandType.takeOverWithHistory ? readDeliveryHistory(input) : null;
+    // Skips the type byte of the `enqueue` command that contains the message.
     input.skip(1);
     const part = read();
     this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
@@ -159,13 +179,18 @@ export class LinkCommands {
       this.#store(part, splitComposite(destination), null, history);
       return false;
     }
-    // A topic message or a reply names its brokers, each with a number that shows whether the message is a repetition.
+    // A damaged log may have lost the entry that sets this broker's id. The repair then supplies the id.
     const self = this.#links.self.broker || this.recovery.broker;
+    // A topic message or a reply can arrive twice, over different links. So its `origin`, the broker at which it was
+    // published, numbers it for each broker in `to`. `mine` is the pair of this broker and its number, and `noteSeen`
+    // is false if that number has arrived before. `arrivedOver` decides which old numbers `noteSeen` remembers.
     const mine = routing.to.find(([broker]) => broker === self);
-    const route = `${receivedSeriesKey(series)} ${routing.path.join()}`;
-    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], route);
-    // A message that names only this broker goes no further.
+    const arrivedOver = `${receivedSeriesKey(series)} ${routing.path.join()}`;
+    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], arrivedOver);
+    // A message that names only this broker goes no further. A repetition is relayed too: each broker checks its own
+    // number.
     const forward = routing.to.length === 1 && mine !== undefined ? null : this.#relay(part, routing, self);
+    // `boundQueues` are the queues here that collect the topic. They have nothing to do with binding to a link.
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
     this.#store(part, isNew ? queues : [], forward, history);
     return isNew;
@@ -227,6 +252,7 @@ export class LinkCommands {
       timestampMs,
       isTopic(destination),
     );
+    // `isKept`: some queue has taken the message, so the log must keep its record.
     if (isKept) this.#state.messages.retain(position);
   }
 
@@ -251,6 +277,9 @@ export class LinkCommands {
     if (latest !== undefined) this.#links.addReceived(new ReceivedSeries({ ...latest, id, ended: true }));
   }
 
+  /**
+   * Returns this broker's progress on the sender's link, which may be in another series. Creates it if there is none.
+   */
   #findReceived(id: SeriesId): ReceivedSeries {
     const known = this.#links.received.get(receivedSeriesKey(id));
     if (known !== undefined) return known;
@@ -302,7 +331,10 @@ export class LinkCommands {
     return { destination: queue.name, creditKey, position, size, place, forward: null };
   }
 
-  /** Like `#bind`, for forward queues. A message that can't be bound stays there, and the links must read it again. */
+  /**
+   * Like `#bind`, for forward queues. A message that can't be bound stays there, and the links must read it again:
+   * `late` tells them, because they have read past its position. The copy from `takeForward` brings its reference.
+   */
   #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
     const series = this.#links.bound.get(link)?.series;
     const { changes } = this.#links;
@@ -334,23 +366,26 @@ export class LinkCommands {
    * `isDoubtful`: the receiver may have delivered messages for which it has not answered, so these count as
    * redelivered. A topic copy has no field for that mark, so `doubtfulThrough` marks all copies up to its position.
    *
-   * `gone` has the messages that the receiver has stored, and `back` the others. `sentHistory` leaves out what was
-   * never sent: the placeholders of a repair (`isGap`), and the series by which old versions deleted messages
-   * (`isRemovalSeries`).
+   * `stored` has the messages that the receiver has stored, and `back` the others. `sentHistory`, by which operators
+   * trace a message, leaves out what was never sent: the placeholders of a repair (`isGap`), and the series by which
+   * old versions deleted messages (`isRemovalSeries`).
+   *
+   * Each message gives up its reference here, unless `#putBack` takes it over. `addForward` takes references of its
+   * own.
    */
   #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
     const rerouted = new Set<BoundCopy>();
     for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
-    const { gone, back } = settle();
+    const { gone: stored, back } = settle();
     const transfer = { series: series.id, broker: series.peer.broker };
-    for (const { item, number } of gone) {
+    for (const { item, number } of stored) {
       if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
       else if (!rerouted.has(item)) countCopyLeft(this.#state, item.forward!, 'forwarded');
       if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.note(transfer, number, item.position);
       this.#state.messages.releaseShared(item.position, item.size);
     }
     for (const { item, reason } of back) {
-      // `gone`: the receiver has deleted the destination, so the message is deleted too. Null: there was no answer.
+      // With the reason `gone`, the message is deleted like its destination. Null: there was no answer.
       const mayBeDelivered = isDoubtful && reason === null;
       if (mayBeDelivered && item.forward !== null)
         this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
@@ -381,7 +416,10 @@ export class LinkCommands {
     return undefined;
   }
 
-  /** The link is down. Its topic messages return to their forward queues for other links, and stay bound as well. */
+  /**
+   * The link is down. Its topic messages return to their forward queues for other links, and stay bound as well.
+   * `reroutedUpTo` is the last number for which that has happened, so no message returns twice.
+   */
   #reroute(id: SeriesId): void {
     const bound = this.#findBound(id);
     if (bound === undefined) return;

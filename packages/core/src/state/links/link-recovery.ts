@@ -61,6 +61,11 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
  * A series has the numbers from `settled + 1` to `last`. Each `BoundCopy` in it has `place` if it comes from an
  * ordinary queue, or `forward` if it comes from the *forward queues*, where topic messages wait for other brokers. An
  * *incarnation* is a number that rises when a broker loses data, and makes its links begin new series.
+ *
+ * A `SeriesNote` names its `series`. `last` is the last number before the entry, and no earlier entry has refused a
+ * number above `lastRefused`. For each topic message, `topics` has its origin and its number for each broker, by which
+ * that broker recognizes a repetition; 0: unknown. Each bound copy holds one reference to its *record*, the message's
+ * bytes in the log (`retainShared`, `releaseShared`).
  */
 export class LinkRecovery {
   /** The broker's id from its data directory. The state may lack the id, because the entry that sets it may be lost. */
@@ -128,6 +133,11 @@ export class LinkRecovery {
     this.#state.links.numberOffset = renumberedFrom;
   }
 
+  /**
+   * Applies an entry after a loss. A `setIncarnation` that follows the present incarnation sets the identity, and may
+   * finish the recovery. Any other entry first restores the series of its note. It then binds, settles, or is applied
+   * as in an intact log.
+   */
   apply(entry: LinkEntry, note: SeriesNote | null): void {
     const { links } = this.#state;
     if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
@@ -157,6 +167,7 @@ export class LinkRecovery {
       // A lost entry can only have bound messages that are older than itself.
       let lastUnknown = isEndLost ? applied + 1 : 0;
       for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
+      // `isTopicBacklog` exempts the queues that keep a topic's messages for subscribers here.
       this.#markQueued(lastUnknown, isTopicBacklog);
       // A receiver normally recognizes a repeated topic message by its number, but not if the receiver was restored
       // too. So these messages leave as redelivered. Storing that mark needs feature level 6, which `hasOrigin` shows.
@@ -223,6 +234,7 @@ export class LinkRecovery {
     // An older version has written this entry without a note, so the numbers of its messages are unknown. The messages
     // stay in their queues, and are sent again.
     if (note === null && this.#unknown.size > 0) return void this.#unknown.add(this.#state.applied);
+    // `series.last` is above the note's `last` if too many gaps were made, and below it if a `bind` is lost.
     const last = note?.last ?? series.last;
     if (series.last > last) this.#closeGaps(link, series.last - last);
     if (entry.type === 'bindTopic') {
@@ -257,6 +269,7 @@ export class LinkRecovery {
     const { series } = bound.get(entry.link)!;
     // Gaps fill the numbers up to `through`. An empty series needs none, because it can begin at any number.
     const through = record === null ? last + 1 : last;
+    // The record that the gaps borrow. It exists whenever the series is not empty.
     const shared = record ?? series.at(series.last);
     if (series.size > 0) while (series.last < through) series.bind(this.#createGap(shared!));
     else if (series.last < through) this.#replaceSeries(entry.link, through, []);
@@ -275,6 +288,8 @@ export class LinkRecovery {
       return null;
     }
     const targets = copy.to.map(([broker, number]): ForwardingTarget => [broker, numberOf(broker) || number]);
+    // The message goes back with the noted numbers. The queues take their own references, so that of `takeForward`
+    // ends.
     addForward(this.#state, { ...copy, origin: noted?.origin || copy.origin, to: targets }, 'returned');
     this.#state.messages.releaseShared(copy.position, copy.size);
     return copy;
@@ -304,6 +319,9 @@ export class LinkRecovery {
     return { destination: '', creditKey: null, position, size, place: null, forward };
   }
 
+  /**
+   * Replaces the link's bound messages by `copies`, which get the numbers after `settled`. It changes no references.
+   */
   #replaceSeries(link: string, settled: number, copies: readonly BoundCopy[]): void {
     const { bound } = this.#state.links;
     const { series, reroutedUpTo } = bound.get(link)!;
@@ -317,7 +335,10 @@ export class LinkRecovery {
     this.#replaceSeries(link, series.settled, copies);
   }
 
-  /** Marks the queued messages below that position as redelivered. */
+  /**
+   * Marks the queued messages below that position as redelivered. It leaves out forward queues, whose messages have no
+   * such mark, the queue of schedules, and streams.
+   */
   #markQueued(before: number, isExempt: (queue: string) => boolean): void {
     for (const [name, { list, isForward }] of this.#state.queues) {
       // The offsets of a stream show its readers what they have had.

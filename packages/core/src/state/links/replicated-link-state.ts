@@ -72,7 +72,10 @@ export interface LinkChanges {
   readonly missed: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
   readonly refused: { readonly queue: string; readonly position: number; readonly broker: string }[];
-  /** Topics and queues whose demand has changed with a declaration or a pause. */
+  /**
+   * Topics and queues for which this broker's demand, what it asks other brokers for, has changed because an entry has
+   * declared or paused a queue.
+   */
   readonly topics: Set<string>;
 }
 
@@ -119,6 +122,9 @@ const noBrokers: readonly never[] = [];
  *
  * Invariant: only applied entries change these fields, so all nodes agree on them, unless a field says otherwise. A
  * bound message keeps its record in the log, like a message in a queue (`MessageStore.retainShared`).
+ *
+ * An *interest* is another broker's logged demand for a topic. A *durable* one lasts however long that broker is away.
+ * A *way* is a chain of links to a broker, and each link's *filter* limits the destinations that may use it.
  */
 export class ReplicatedLinkState {
   /** This broker's identity for others. The incarnation is 0 until the broker has had a link. */
@@ -237,8 +243,8 @@ export class ReplicatedLinkState {
 
   /**
    * True if a message of the topic must go through the log for other brokers. That holds for a persistent message, and
-   * for any message in which a broker has a durable interest: the bound queues there get only stored messages, and must
-   * also get those that are not persistent, like the bound queues here.
+   * for any message in which a broker has a durable interest. The queues that collect the topic there get only stored
+   * messages, and must also get those that are not persistent, like such queues here.
    */
   needsStored(topic: string, isPersistent: boolean): boolean {
     return this.#interestCount > 0 && (isPersistent || this.interests.hasDurable(topic)) && this.hasRemoteDemand(topic);
@@ -254,10 +260,15 @@ export class ReplicatedLinkState {
   }
 
   /**
-   * True if no way to the broker admits the message. `path` lists the brokers that the message has passed.
+   * True if no way to the broker admits the message. `path` lists the brokers that the message has passed. True lets
+   * the caller drop the message, so all of these must hold:
+   *
+   * 1. The host has filters, and no known way admits the message (`linksTo`).
+   * 2. A way to the broker is known if filters are ignored (`allLinksTo`), and so are all links of this broker.
+   * 3. A known way admits each topic or pattern by which the broker wants the message (`covering`).
    *
    * `proposed` is for a preview of changed filters. The answer then uses these links instead of the present ones, and
-   * assumes that the interests which they cut off have already ended.
+   * assumes that the interests which they cut off (`stops`) have already ended.
    */
   isExcluded(destination: string, broker: string, path: readonly string[], proposed?: NetworkLinks): boolean {
     const networkLinks = proposed ?? this.networkLinks;
@@ -337,6 +348,8 @@ export class ReplicatedLinkState {
       this.numbers.set(key, number);
       return [broker, number + this.numberOffset];
     });
+    // `hostMarkOf` is `@HOST`, or empty for the default host. An origin with `@` would look like a key of `seen`, to
+    // which the receiver has added its own host (`isHostedId`).
     return { origin: host === null ? this.#origin : this.#origin + hostMarkOf(host).replace('@', '/'), to };
   }
 
@@ -350,6 +363,7 @@ export class ReplicatedLinkState {
     // can add to the original.
     const seen = this.seen.get(key) ?? new ReceivedNumbers(isHostedId(origin) ? [] : this.seen.get(origin)?.ranges);
     this.seen.set(key, seen);
+    // `seen` has limited memory, and keeps the numbers near the highest one of each route.
     if (this.separatesHosts) seen.noteRoute(route, number);
     return seen.add(number);
   }
@@ -361,6 +375,7 @@ export class ReplicatedLinkState {
 
   /** The last durable subscription to the topic was deleted. */
   noteEndedTopic(topic: string): void {
+    // The broker has never had a link, so no other broker knows the subscription.
     if (this.self.incarnation === 0) return;
     this.endedTopics.delete(topic);
     this.endedTopics.add(topic);
@@ -374,6 +389,7 @@ export class ReplicatedLinkState {
     const found = new Map<string, BoundMessageDetails[]>();
     for (const { queue, copy, link, broker } of this.inTransfer()) {
       const all = found.get(queue) ?? [];
+      // `inTransfer` yields one link after the other, so only a queue's last entry can be of this link.
       const { messages, bytes } = all.at(-1)?.link === link ? all.pop()! : { messages: 0, bytes: 0 };
       all.push({ link, broker, messages: messages + 1, bytes: bytes + copy.size });
       found.set(queue, all);

@@ -11,7 +11,8 @@
  *   Lyon    taken      Up to 7.
  *
  * A broker's *incarnation* is a number that rises when it loses data. A *lane* is the messages of one destination,
- * which wait together after a refusal.
+ * which wait together after a refusal. *Demand* says that a broker wants a queue or topic. A *transfer* is a
+ * `handOver`. Each broker runs its links on its *master*, the node that writes its replicated log.
  */
 import type { LinkCommand } from '../../../links/link-command.ts';
 import type { LinkFilterOptions } from '../../../links/link-filter.ts';
@@ -22,6 +23,7 @@ import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts
 /** The first message in either direction of a connection. */
 export interface LinkHello {
   readonly type: 'hello';
+  /** The id of the broker that sends the hello. */
   readonly broker: string;
   readonly incarnation: number;
   /** The name that the connecting side gives the link. */
@@ -97,8 +99,12 @@ export type LinkMessage<M> =
   | {
       readonly type: 'taken';
       readonly upTo: number;
+      /** The numbers whose messages stay with the sender, each with the reason. */
       readonly refused: readonly RefusedNumber[];
-      /** Absent: each refusal holds only its own destination. */
+      /**
+       * The refusals that hold all topics of a full queue together. Absent: each refusal holds only its own
+       * destination.
+       */
       readonly shared?: readonly SharedRefusal[];
     }
   /** From the sender: takes back the messages that the receiver has not stored. */
@@ -127,6 +133,7 @@ export type LinkAction<M> =
    * takes.
    */
   | {
+      /** The message is *bound*: the log has given it `number`. The fields are those of `handOver`. */
       readonly type: 'sendBound';
       readonly series: SeriesId;
       readonly number: number;
@@ -142,8 +149,8 @@ export type LinkAction<M> =
   | { readonly type: 'propose'; readonly command: LinkCommand<M> };
 
 /**
- * Whether the id in a hello is that of a bridge to another product. Only the link that has the bridge leads to such a
- * broker.
+ * Whether the id in a hello is that of a *bridge*, which plays the remote end of a link to another product. The colon
+ * marks such an id. Only the link that has the bridge leads to such a broker.
  */
 export function isOtherProduct(broker: string): boolean {
   return broker.includes(':');

@@ -72,6 +72,10 @@ type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
  * - Only committed numbers are sent, in order, and only after the receiver has reported its progress.
  * - A bound message returns to its queue only after the receiver has refused it, or has ended the series.
  * - A series continues only between the same two *incarnations*. A broker's incarnation rises when it loses data.
+ *
+ * The methods append their actions to `out`, and the caller carries them out in that order. In a `SeriesProgress`, the
+ * receiver has stored or refused all numbers up to `received`. A *fault* is a reason for the caller to close the
+ * connection. `M` is a message as it travels between brokers.
  */
 export class OutgoingMessages<M> {
   readonly #self: LinkedBroker;
@@ -86,7 +90,9 @@ export class OutgoingMessages<M> {
   #sentUpTo = 0;
   /** The log has a proposal to settle the series up to this number. */
   #settlingUpTo = 0;
+  /** Credit counts from the beginning of a connection, so `stop` replaces it. */
   #credit = new LinkCredit();
+  /** The sender's own limit on unconfirmed bytes. */
   readonly window: SendWindow;
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
@@ -144,7 +150,15 @@ export class OutgoingMessages<M> {
     this.#credit = new LinkCredit();
   }
 
-  /** Sends and proposes what is due. Call it whenever an entry may have been committed. */
+  /**
+   * Sends and proposes what is due. Call it whenever an entry may have been committed. The first case that fits
+   * applies:
+   *
+   * 1. No receiver is known: nothing happens.
+   * 2. The link has no series: it proposes one, once.
+   * 3. The receiver has not been asked about the series: the link sends `begin` or `end`.
+   * 4. The link is `open`: it sends the new numbers. In the other phases, it waits for a reply or for the log.
+   */
   pump(out: LinkAction<M>[]): void {
     const series = this.#store.bound();
     if (this.#peer === null) return;
@@ -155,6 +169,7 @@ export class OutgoingMessages<M> {
     } else if (this.#phase === 'starting' || this.#phase === 'opening') {
       this.#phase = this.mustEnd(series, this.#peer) ? 'ending' : 'asking';
       const type = this.#phase === 'ending' ? 'end' : 'begin';
+      // A receiver that is behind its own earlier incarnation learns of that here, and takes a higher one.
       const laterIncarnation = this.#store.latestIncarnation(this.#peer);
       const later = laterIncarnation > this.#peer.incarnation ? { laterIncarnation } : {};
       out.push({ type: 'send', message: { type, series: series.id, ...later } });
@@ -171,7 +186,10 @@ export class OutgoingMessages<M> {
     return false;
   }
 
-  /** Continues after the receiver's progress. Returns the fault that the progress reveals, or null. */
+  /**
+   * Continues after the receiver's progress. Returns the fault that the progress reveals, or null. The progress is the
+   * reply to `begin`, or comes unasked while the link is `open`. In both cases, the link sends all later numbers again.
+   */
   handleSeriesProgress(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
@@ -183,6 +201,7 @@ export class OutgoingMessages<M> {
       out.push({ type: 'send', message: { type: 'end', series: series.id } });
       return null;
     }
+    // A message reserves credit when its binding is proposed. Proposals for a previous series take no effect.
     if (this.#phase !== 'open') this.#credit.clearReservations();
     // Messages that an earlier master has sent are not counted.
     if (this.#countedSeries === null || compareSeries(this.#countedSeries.id, series.id) !== 0)
@@ -211,7 +230,10 @@ export class OutgoingMessages<M> {
     out.push({ type: 'propose', command: { type: 'settleSeries', series: series.id, upTo, refused } });
   }
 
-  /** The receiver accepts no more of the series. Returns the fault that its reply reveals, or null. */
+  /**
+   * The receiver accepts no more of the series. Returns the fault that its reply reveals, or null. Without a fault, it
+   * proposes `endSeries`, which deletes the stored messages and returns all others to their queues.
+   */
   handleEnded(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || this.#phase !== 'ending') return null;
@@ -226,8 +248,10 @@ export class OutgoingMessages<M> {
     const received = compareSeries(progress.id, series.id) === 0 ? progress.received : 0;
     // The repair of a damaged log can lose the entry that names the series' receiver. That name is then empty.
     const isOtherBroker = series.peer.broker !== '' && this.#peer!.broker !== series.peer.broker;
+    // The series' own receiver may have stored the messages, so they must not return on the word of another broker.
     if (isOtherBroker && received === 0 && series.size > 0) return 'bound-to-another';
     const refused = [...progress.refused];
+    // The message that keeps ending the connection returns as if the receiver had refused it.
     if (this.#failures.times >= failuresMax) {
       if (this.#failures.number > received) refused.push({ number: this.#failures.number, reason: 'message' });
       this.#failures.times = 0;
@@ -253,6 +277,7 @@ export class OutgoingMessages<M> {
     assert(this.#settlingUpTo <= series.last, 'only committed numbers are settled');
   }
 
+  /** Whether the series was opened between these two incarnations. `hostMark` names the link's virtual host. */
   #hasSameEnds(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {
     return (
       series.id.incarnation === this.#self.incarnation &&
@@ -279,11 +304,13 @@ export class OutgoingMessages<M> {
       const { creditKey, size = 0 } = message;
       this.window.noteSent(number, size);
       this.#credit.spend(creditKey);
+      // The receiver may forget its refusals up to this number.
       const settled = series.settledFor(number);
       out.push({ type: 'sendBound', series: series.id, number, settled, creditKey, isRetry: this.#isRetry(message) });
     }
   }
 
+  /** A *retry* is the first message of a refused lane after its pause. It makes the receiver open the lane again. */
   #isRetry(message: BoundMessage): boolean {
     if (this.#lanes.isEmpty) return false;
     return addresseesOf(message).every((addressee) => this.#lanes.isRetrying(message.destination, addressee));
@@ -299,7 +326,11 @@ function couldOvertakeRefused(series: BoundSeries<BoundMessage>, { refused }: Se
   return series.size > 0 && refused.some(({ reason }) => reason === 'destination');
 }
 
-/** Returns the fault if the receiver's progress shows that one side runs on an old copy of its data. */
+/**
+ * Returns the fault if the receiver's progress shows that one side runs on an old copy of its data. This broker *went
+ * back* if the receiver knows another series, or a number that was never assigned here. The peer went back if it lacks
+ * numbers that it has confirmed.
+ */
 function findOldCopy(series: BoundSeries<BoundMessage>, progress: SeriesProgress): LinkFault | null {
   if (compareSeries(progress.id, series.id) !== 0 || progress.received > series.last) return 'we-went-back';
   return progress.received < series.settled ? 'peer-went-back' : null;

@@ -33,27 +33,35 @@ function spanOf(roundTripMs: number): number {
 export class SendWindow {
   /** The floor of `#limit`. With `#adaptsMin`, it gives way on a line that is too slow for it. */
   readonly #limitMin: number;
+  /** False: the caller has fixed `#limitMin`, so the window never drains and `#bytesPerMs` stays Infinity. */
   readonly #adaptsMin: boolean;
   /** The bytes that may be in flight. Invariant: an empty window is open, so one message of any size can always go. */
   #limit: number;
   /** Sizes of the messages that were chosen for this link, and have not been sent yet. */
   #reserved: number[] = [];
+  /** The unconfirmed messages, in ascending order of their numbers on the link. */
   #sent = new Fifo<{ readonly number: number; readonly bytes: number }>();
   /** The bytes of `#reserved` and `#sent` together. */
   #inFlight = 0;
   /** The confirmations within the last `spanOf` the round trip, and the sum of their bytes. */
   readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
   #confirmedBytes = 0;
-  /** The round trip as last measured, within the limits that `confirm` sets. */
+  /** The round trip as last measured, within the limits that `confirm` sets. It decides the span of `#confirmed`. */
   #roundTripMs = 0;
   /**
    * The time at which a message entered the empty window. That message waits behind no other, so it measures the round
    * trip.
    */
   #probeMs: number | null = null;
-  /** The last measurement of the round trip, even if it is implausibly long. */
+  /**
+   * The last measurement of the round trip, even if it is implausibly long. It decides whether the line is too slow for
+   * `#limitMin`.
+   */
   #lastProbeMs = 0;
-  /** The last message that was in flight at an earlier confirmation; null: none was. */
+  /**
+   * The last message that was in flight at the confirmation at `sinceMs`; null: none was. The wait for it shows how
+   * long the line needs for a whole window.
+   */
   #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
   /** Nothing more is sent until all that is in flight is confirmed. */
   #isDraining = false;
@@ -89,6 +97,7 @@ export class SendWindow {
     this.#inFlight -= this.#reserved.pop() ?? 0;
   }
 
+  /** Replaces a reservation by the sent message. A message that is sent again after `clear` has no reservation. */
   noteSent(number: number, bytes: number): void {
     assert(number > (this.#sent.at(this.#sent.size - 1)?.number ?? -Infinity), 'numbers are sent in ascending order');
     this.cancelReservation();
@@ -96,7 +105,13 @@ export class SendWindow {
     this.#inFlight += bytes;
   }
 
-  /** The remote broker has answered all numbers up to this one. */
+  /**
+   * The remote broker has answered all numbers up to this one. The method frees their bytes, measures the round trip,
+   * and sets `#limit` to the larger of two amounts:
+   *
+   * - The bytes that were confirmed within the last span.
+   * - `#limitMin`, or `carriedBytes` if that is less: what the line carries in a span at its highest rate.
+   */
   confirm(upTo: number, nowMs: number): void {
     const isLarge = (this.#sent.peek()?.bytes ?? 0) > bytesMin;
     let bytes = 0;

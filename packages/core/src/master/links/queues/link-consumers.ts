@@ -40,6 +40,7 @@ export interface LinkConsumersPorts {
   /** The queue belongs to one connection of this broker: its messages stay on this broker. */
   readonly isExclusive: (queue: string) => boolean;
   readonly filterOf: (selector: string) => MessageFilter;
+  /** The messages that pause, because a neighbour has refused them for their size. */
   readonly refused: RefusedMessages;
   readonly timers: Timers;
 }
@@ -65,6 +66,10 @@ class LinkPrefetchWindow extends PrefetchWindow {
 /** The consumer that stands for the demand for a queue behind a link. */
 interface LinkConsumer {
   readonly consumer: DispatchConsumer;
+  /**
+   * The demand as of the last update. `peer` is the broker at the other end of the link, and `brokers` are those that
+   * have the demand. With `selectors` null, they want all messages.
+   */
   remote: RemoteConsumer;
   /** The credit for the message that the consumer's filter has just accepted. */
   chosen: ChosenLinkCredit | null;
@@ -103,6 +108,9 @@ interface LinkConsumer {
  * The dispatcher takes a selector's no as final, and does not offer that message again. A link's no can be temporary.
  * Invariant: each temporary no sets a timer that has the message offered again (`#retryLater`, `examineAt`), and each
  * change of the demand does the same at once (`#update`).
+ *
+ * The messages of a *group* must all go to one consumer, which *owns* the group. An *exclusive consumer* gets all
+ * messages of its queue.
  */
 export class LinkConsumers implements ConsumerNode {
   /** Empty, because these consumers are not local clients. */
@@ -155,6 +163,7 @@ export class LinkConsumers implements ConsumerNode {
     for (const [queue, link] of resumed) {
       const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
       consumer?.dispatch.line.start(consumer);
+      // `isAwake`: the queue is in the dispatcher's list of queues with work.
       hasWork ||= consumer?.dispatch.isAwake === true;
     }
     return hasWork;
@@ -176,7 +185,10 @@ export class LinkConsumers implements ConsumerNode {
     for (const known of this.#byKey.values()) this.#remove(known);
   }
 
-  /** Returns the filter for the consumers of a link. */
+  /**
+   * Returns the filter for the consumers of a link. The dispatcher uses it only for a queue in which the link has a
+   * consumer, so both lookups succeed.
+   */
   filterOf(link: string): MessageFilter {
     return {
       matches: (message, redelivered, deliveryCount) => {
@@ -259,9 +271,13 @@ export class LinkConsumers implements ConsumerNode {
    * True while the link's consumer must stay although its demand is gone, for `linkPatienceMs` at most. The demand has
    * vanished because a broker became unreachable, so the clients there may still hold messages of the consumer's
    * groups, or messages that they have got as the queue's exclusive consumer.
+   *
+   * `next` is the new demand; undefined: there is none. The first call that returns true starts a timer. That timer
+   * ends the wait and updates the queue again, unless `#update` has reset `lostAtMs` meanwhile.
    */
   #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     const { consumer, remote } = known;
+    // `hasGroups` is true once any message of the queue has had a group, even if this link owns none.
     const losesOwnership = remote.exclusive
       ? next?.exclusive !== true
       : next === undefined && consumer.dispatch.picker.hasGroups;
@@ -348,14 +364,14 @@ export class LinkConsumers implements ConsumerNode {
     for (const other of dispatch.consumers) {
       // A consumer on *standby* gets nothing while another one is the exclusive consumer.
       if (dispatch.exclusive.isStandby(other)) continue;
+      // Null: the consumer is a client of this broker.
       const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
       const { selector } = other.attributes;
-      if (
+      const isWanted =
         remote === null
           ? selector === '' || selects(selector)
-          : !path.includes(remote.peer) && (remote.selectors?.some(selects) ?? true)
-      )
-        return true;
+          : !path.includes(remote.peer) && (remote.selectors?.some(selects) ?? true);
+      if (isWanted) return true;
     }
     return false;
   }

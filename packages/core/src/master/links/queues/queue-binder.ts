@@ -76,6 +76,7 @@ export class QueueBinder {
     const { dispatcher, options, state, limits } = this.#context;
     const { queues, declarations } = state;
     this.#remoteDemand = remoteDemand;
+    // The limits ask whether links will make room in a full queue.
     limits.forwards.links = remoteDemand;
     this.#linkConsumers = new LinkConsumers(remoteDemand, {
       dispatcher,
@@ -86,6 +87,7 @@ export class QueueBinder {
       // No connection has the empty name, so this asks whether any connection owns the queue.
       isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
     });
+    // The dispatcher adds each queue that is created or destroyed.
     dispatcher.changedQueues = this.#toUpdate;
     this.#searches.push(this.#search(() => true));
   }
@@ -114,7 +116,10 @@ export class QueueBinder {
     }
   }
 
-  /** Lets the queues deliver that have waited for this link since the change of master. */
+  /**
+   * Lets the queues deliver that have waited for this link since the change of master. A queue waits if the link had
+   * its exclusive consumer, or owned message groups. The link gets these `groups` back.
+   */
   handleLinkUp(link: string): void {
     this.#context.dispatcher.awaitedLinks.release(link, (queue, groups) =>
       this.#linkConsumers?.restoreGroups(queue, link, groups),
@@ -198,6 +203,7 @@ export class QueueBinder {
       if (updated === demandUpdatesPerTurn) break;
       updated++;
       this.#toUpdate.delete(queue);
+      // Temporary queues and the broker's internal queues get no consumers for links.
       if (isNamedQueue(queue)) this.#linkConsumers?.updateDemand(queue);
     }
   }
@@ -221,12 +227,14 @@ export class QueueBinder {
     const list = state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return;
 
-    // After `find`, the list describes that message. `count` is the number of its counted deliveries.
+    // After `find`, the list describes that message. `count` is the number of its counted deliveries. `deadLetter` is
+    // not null if it is a dead letter already, and it does not become one again.
     const { count, size, deadLetter } = list;
     // True if the message is not persistent, and the policy makes no dead letters of such messages.
     const isDropped = dropsNonPersistent(list, policy);
     // Deliveries that ended with a lost connection are not a reason to destroy a message.
     const isExhausted = count - (isDropped ? list.found.lostConnections : 0) >= maxDeliveries;
+    // `settlements.propose` logs that the message leaves its queue, and returns null if it has proposed nothing.
     let settled: number | null = null;
     if (isExhausted && isDropped) settled = settlements.propose(queue, [position], 'dropped');
     else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {

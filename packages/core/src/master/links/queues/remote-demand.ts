@@ -49,8 +49,16 @@ export interface RemoteConsumer {
 export type QueueOnLink = readonly [queue: string, link: string];
 
 export interface RemoteDemandParts {
+  /**
+   * `routesFor` returns the routes that match a queue, including those of patterns, and `routesNamed` those with
+   * exactly that name. Each comes with its `broker`, and the `link` with which its path begins.
+   */
   readonly demand: NetworkDemand;
   readonly router: MessageRouter;
+  /**
+   * By name. A link's `window.isOpen` is the limit on bytes, and `freeWindow` the number of messages that it can still
+   * take. `passes` checks its filter, its limit on a message's size, and that the queue's lane is not held.
+   */
   readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
   /** False: the link has the same rank as local clients. */
   readonly prefersLocal: (link: string) => boolean;
@@ -88,7 +96,7 @@ export class RemoteDemand {
    * A queue that waits for the credit of its own name needs no entry, because the grant names it (`resume`).
    */
   readonly #blocked = new Map<string, Map<string, Set<string>>>();
-  /** The queue that each link has served last. */
+  /** The queue whose message was last offered to each link while its window was open. */
   readonly #lastServed = new Map<string, string>();
   /** What the next `takeResumed` returns. */
   readonly #resumed: QueueOnLink[] = [];
@@ -97,10 +105,14 @@ export class RemoteDemand {
     this.#parts = parts;
   }
 
-  /** Returns one entry for each link that wants messages of the queue. */
+  /**
+   * Returns one entry for each link that wants messages of the queue: it has demand behind it, or is *static*, which
+   * means that it is configured to take the queue without demand.
+   */
   consumersFor(queue: string): readonly RemoteConsumer[] {
     const { demand, links, prefersLocal, isDeclared } = this.#parts;
     const routes = demand.routesFor(queue);
+    // A broker with an exclusive consumer announces a *claim*, and all brokers agree on the claim that wins.
     const exclusiveLink = demand.claims.findExclusive(queue)?.link;
     return [...links.values()].flatMap((link): RemoteConsumer[] => {
       const { name, peer, messageBytesMax: bytesMax } = link;
@@ -149,7 +161,10 @@ export class RemoteDemand {
     return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, this.#parts.now());
   }
 
-  /** True if the link can take a message of the queue. After false, `takeResumed` names the queue once the link can. */
+  /**
+   * True if the link can take a message of the queue. After false, `takeResumed` names the queue once the link can. The
+   * queue waits for the window if that is full, and otherwise for credit.
+   */
   hasCapacity(queue: string, name: string): boolean {
     const { router, links, now } = this.#parts;
     const link = links.get(name);
@@ -160,7 +175,8 @@ export class RemoteDemand {
       return false;
     }
     if (router.hasCapacity(queue, link, nowMs)) return true;
-    // If the link stops the queue itself, for example because its lane is held, more credit would not help.
+    // If the link stops the queue itself, for example because its lane is held, more credit would not help. The size 0
+    // leaves the limit on a message's size out of the check.
     if (link.passes(queue, 0)) this.#blockForPatterns(name, queue);
     return false;
   }
@@ -230,7 +246,11 @@ export class RemoteDemand {
     link.lanes.spend(destination, unaddressed);
   }
 
-  /** Undoes `reserve` for a message that was not bound to the link after all. */
+  /**
+   * Undoes `reserve` for a message that was not bound to the link after all. To *bind* a message is to log that it
+   * leaves its queue for the link. The round of its lane is not restored. `creditKey` is the queue or pattern whose
+   * credit the message has used; null: none.
+   */
   returnCredit({ link: name, creditKey }: ChosenLinkCredit): void {
     const link = this.#parts.links.get(name);
     link?.cancelReservation(creditKey);

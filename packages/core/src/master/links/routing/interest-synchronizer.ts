@@ -58,9 +58,15 @@ export interface InterestRules {
  * - `#brokers` and `#uncopied` together are the log's interests, with all changes that this class has returned.
  * - An interest without a route is in `unreachableSince`. Unless it is durable, its broker is due when it expires.
  * - The work for one broker does not depend on the interests of the others (ADR 0063).
+ *
+ * A broker is *due* at its `dueMs`, when `applyChanges` examines its interests without a route; 0 means at once. An
+ * interest that is *passed on* is announced to the neighbours as a *stored route*, so that they keep their messages for
+ * the absent broker too. This class gives such routes to `NetworkDemand` with `setStored`, and gets those of the
+ * neighbours from `takeStored`.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
+  /** How long an interest that is not durable outlasts its route. */
   readonly #holdMs: number;
   readonly #startedMs: number;
   readonly #rules: InterestRules;
@@ -126,6 +132,8 @@ export class InterestSynchronizer {
   ): readonly InterestChange[] {
     const changes: InterestChange[] = [];
     for (const { destination, broker } of demanded) {
+      // `isPresence`: the route is a general route. `isTopicDemand` covers topics and the replies to temporary
+      // destinations.
       if (isPresence(destination)) this.#handleGeneralRoute(broker, hostOf(destination));
       if (!isTopicDemand(destination)) continue;
       const change = this.#updateInterest(this.#of(broker, hostOf(destination)), destination, nowMs);
@@ -144,8 +152,9 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Returns the memory that the interests use, and what the announcement would add. Those of the brokers that it names
-   * count as `own`. `host`: the link's virtual host.
+   * Returns the bytes of memory that `all` interests use, and what the announcement would add. Those of the brokers
+   * that it names count as `own`. `host`: the link's virtual host. `set` has a broker's announced routes, and `mayUse`
+   * is false for those that this broker would ignore.
    */
   measure(link: string, host: string, { brokers }: DemandAnnouncement): DemandUsage {
     let own = 0;
@@ -249,6 +258,7 @@ export class InterestSynchronizer {
    * or the links that it names may cut them off.
    */
   #dependsOnOthers({ broker, host, hasIndirect }: BrokerInterests): boolean {
+    // `hasIndirect`: a durable interest has come through other brokers.
     if (hasIndirect) return true;
     return this.#demand.findRoute(presenceIn(host), broker) !== undefined && this.#rules.hasFilters(host);
   }
@@ -258,6 +268,7 @@ export class InterestSynchronizer {
     this.#nextMs = Math.min(this.#nextMs, dueMs);
   }
 
+  /** Examines the brokers that are due, within the limits of one call. The others stay due for the next call. */
   #examineDue(nowMs: number, changes: InterestChange[]): void {
     const countMax = changes.length + expiredPerCallMax;
     let left = visitedPerCallMax;
@@ -292,8 +303,13 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Whether an interest that has had no route since `sinceMs` ends now. If it is cut off, this also starts or continues
-   * its wait of `cutOffMs`.
+   * Whether an interest that has had no route since `sinceMs` ends now. The first case that fits applies:
+   *
+   * 1. It is of a former cluster: it stays.
+   * 2. It has expired, or it is durable and an announcement has come to its general route without naming it
+   *    (`isWithdrawn`): it ends.
+   * 3. It is not cut off: it stays.
+   * 4. It is cut off: this call starts or continues its wait of `cutOffMs`, after which it ends.
    */
   #hasEnded(interests: BrokerInterests, interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
     if (this.#rules.isKept(interest)) return false;
@@ -322,7 +338,16 @@ export class InterestSynchronizer {
     this.#markUnreachable(interests, destination, nowMs);
   }
 
-  /** Updates the interest after a change of its route. */
+  /**
+   * Updates the interest after a change of its route. Returns the change for the log; null: there is none. The first
+   * case that fits applies:
+   *
+   * 1. There is no route: the interest ends (`#hasEnded`), or becomes unreachable.
+   * 2. The interest is of a former cluster: only its reachability changes.
+   * 3. The route is older than the interest: the interest stays.
+   * 4. The route is a withdrawal: the interest ends.
+   * 5. The route begins or replaces the interest, unless both have the same stamp and durability.
+   */
   #updateInterest(interests: BrokerInterests, destination: string, nowMs: number): InterestChange | null {
     const { broker } = interests;
     const known = interests.get(destination);
@@ -339,6 +364,7 @@ export class InterestSynchronizer {
       else this.#markReachable(interests, destination);
       return null;
     }
+    // Positive: the route is newer than the interest, or there is no interest. So 0 implies that `known` exists.
     const order = known === undefined ? 1 : compareStamps(since, known.since);
     // Even an outdated announcement shows that the broker is reachable. A bridge stamps its announcements with a clock,
     // which may have been set back.
@@ -381,6 +407,7 @@ export class InterestSynchronizer {
   }
 }
 
+/** The route must not be a withdrawal. `via` lists the brokers between this one and `broker`, which ends the path. */
 function interestOf(broker: string, { destination, since, want, path }: DemandRoute): RemoteInterest {
   const { durable } = want!;
   return { destination, broker, since, durable, ...(durable && path.length > 1 && { via: path.slice(0, -1) }) };

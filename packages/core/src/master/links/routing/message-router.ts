@@ -37,6 +37,7 @@ export interface LinkCapacity {
   readonly peer: string;
   /** Whether the link is up, and both ends have agreed on the next number for its messages. */
   readonly isSending: boolean;
+  /** The destinations that the link's configuration lets through. */
   readonly filter: LinkFilter;
   /** Messages of that destination or pattern that the link can take now: its credit, as far as the window is free. */
   capacityFor(destination: string, nowMs: number): number;
@@ -52,8 +53,9 @@ export interface LinkCapacity {
   /** Whether the remote broker has refused a message of that queue within the last minute. */
   hasRefusedLately(queue: string): boolean;
   /**
-   * Whether a message may use the link at all, even for a pattern. A queue's message may not while the link pauses that
-   * queue after a refusal.
+   * Whether a message may use the link at all, even for a pattern. It must pass `filter` and the link's limit on its
+   * size; with `bytes` 0, only the destination counts. A queue's message may not use the link while the link pauses
+   * that queue after a refusal.
    */
   passes(destination: string, bytes: number): boolean;
 }
@@ -82,12 +84,21 @@ export interface ReplayDelay {
  * without a pause, and none is barred for good from a broker with demand.
  */
 export class MessageRouter {
+  /**
+   * `routesFor` returns each broker's best route for a destination, including those of patterns. `routesNamed` and
+   * `findRoute` take the exact name. A route's `path` runs from the neighbour to the broker with the demand.
+   */
   readonly #demand: NetworkDemand;
   readonly #links: ReadonlyMap<string, LinkCapacity>;
   readonly #replayDelay: ReplayDelay;
+  /**
+   * The links of all brokers with their filters, whether they are up or down. `admits` checks the filters on a path
+   * beyond its first hop. `linksTo` returns this broker's links that begin a *way*, a chain of links, on which all
+   * filters admit the destination, the shortest way first.
+   */
   readonly #networkLinks: NetworkLinks;
 
-  /** `links`: the links that can take messages; the map may change at any time. */
+  /** `links`: this broker's links by name, including those that are down. The map may change at any time. */
   constructor(
     demand: NetworkDemand,
     links: ReadonlyMap<string, LinkCapacity>,
@@ -168,6 +179,7 @@ export class MessageRouter {
     const counted = new Set<string>();
     for (const { link: name, route } of this.#demand.routesNamed(destination)) {
       const link = this.#links.get(name);
+      // `isRouteAround`: the path avoids `from`, so the messages would not go back there.
       if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
       if (!isTaking(route) || !link.passes(destination, 0)) continue;
       counted.add(name);
@@ -194,11 +206,18 @@ export class MessageRouter {
   }
 
   /**
-   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the
-   * route of the topic's demand over the general route to the broker.
+   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. The broker must
+   * have a general route. Until that has arrived, its route for temporary destinations stands in for it
+   * (`findAnyRoute`). The order of preference is:
    *
-   * Until the general route has arrived, the broker's route for temporary destinations stands in for it
-   * (`findAnyRoute`).
+   * 1. The direct link to a neighbour, if the topic's route uses it or the neighbour is still announcing over it.
+   * 2. The link of the topic's route, or of the general route if the topic has none.
+   * 3. If a filter on the route of case 2 stops the topic: the shortest detour that takes the message.
+   * 4. If the link of case 2 does not pass the message for another reason, and the topic has no route: a parallel link
+   *    to the same neighbour.
+   *
+   * Cases 1 and 2 do not check `isSending`. A route exists only over a connected link, and the caller decides what
+   * happens while that link cannot send yet. Cases 3 and 4 choose among links that may be down, so they check it.
    */
   linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
@@ -208,8 +227,8 @@ export class MessageRouter {
     if (general === undefined) return undefined;
     const routes = this.#demand.routesFor(destination);
     // The demand for temporary destinations is the first route that a broker announces.
-    const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
-    const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
+    const firstAnnounced = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+    const direct = firstAnnounced?.route.path.length === 1 ? this.#links.get(firstAnnounced.link) : undefined;
     if (direct !== undefined) {
       // The broker is a neighbour. It announces its own routes last, so its demand for a topic may first arrive over a
       // detour. The direct link is used all the same, because messages that took the detour meanwhile would lose their
@@ -218,8 +237,8 @@ export class MessageRouter {
       const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
       if (isPreferred && direct.passes(destination, bytes)) return direct;
     }
-    const wanted = routes.find((found) => found.broker === broker);
-    const { link: name, route } = wanted ?? general;
+    const topicRoute = routes.find((found) => found.broker === broker);
+    const { link: name, route } = topicRoute ?? general;
     const link = this.#links.get(name);
     if (link === undefined) return undefined;
     const takes = (other?: LinkCapacity): boolean => other?.isSending === true && other.passes(destination, bytes);
@@ -231,6 +250,6 @@ export class MessageRouter {
     if (link.passes(destination, bytes)) return link;
     // The link does not take the message, for example for its size. Without a route of the topic itself, a parallel
     // link to the same neighbour may.
-    return wanted ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
+    return topicRoute ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
   }
 }

@@ -16,7 +16,10 @@ import type { DemandChange, NetworkDemand } from '../demand/network-demand.ts';
 import type { MasterForwards, WaitingForward } from '../topics/master-forwards.ts';
 import type { InterestSynchronizer } from './interest-synchronizer.ts';
 
-/** The name of a broker's forward queue in a virtual host. */
+/**
+ * The name of a broker's forward queue in a virtual host. `forwardQueueName` takes only the host from its destination,
+ * so any destination in that host serves. `bareName` and `hostOf` return the broker and the host from the result.
+ */
 export function forwardQueueIn(host: string, broker: string): string {
   return forwardQueueName(inHost(host, temporaryDestinationDemand), broker);
 }
@@ -56,7 +59,9 @@ export interface EndedSubscriptions {
  * `through` are kept. An interest's `since[0]` is the incarnation that has announced it. If the volume is lost for
  * good, an operator replaces step 3 by `handOver` or `discard`.
  *
- * Invariant: a message that has waited for the former cluster reaches the new one only by an operator's command.
+ * Invariant: a message that has waited for the former cluster reaches a cluster that announces a later founding only
+ * by an operator's command. A broker announces no founding if it continues other data after an import, a restore or a
+ * repair, or does not know its founding. It has then not shown that it began empty, and counts as the former cluster.
  */
 export class ReplacedBrokers {
   readonly #forwards: MasterForwards;
@@ -66,7 +71,10 @@ export class ReplacedBrokers {
   readonly #discarded = new Set<string>();
   /** The topics and patterns whose kept messages an operator has handed over to the new cluster. */
   readonly #handedOver = new WeakMap<Founding, ReadonlySet<string>>();
-  /** By queue: the last new cluster of its broker, and what has ended with it. */
+  /**
+   * By queue: the last new cluster of its broker, noticed at `atMs`. `founded` is its first incarnation. `ended` is
+   * what has ended with it; null: the queue had messages, so nothing has ended.
+   */
   readonly #newClusters = new Map<string, { founded: number; ended: EndedSubscriptions | null; atMs: number }>();
 
   constructor(forwards: MasterForwards, demand: NetworkDemand, interests: InterestSynchronizer) {
@@ -86,7 +94,8 @@ export class ReplacedBrokers {
       // that for its temporary destinations.
       if (!isPresence(destination) && plainName(destination) !== temporaryDestinationDemand) continue;
       const queue = forwardQueueIn(hostOf(destination), broker);
-      if (this.#examine(queue, nowMs) === 'returned') ended.add(queue);
+      const isFormerClusterBack = this.#examine(queue, nowMs);
+      if (isFormerClusterBack) ended.add(queue);
     }
     for (const [queue, { through }] of this.#forwards.kept) if (this.#isGone(queue, through)) ended.add(queue);
     return [...ended].flatMap((queue) => {
@@ -102,6 +111,7 @@ export class ReplacedBrokers {
   keepsBack({ name, broker }: { name: string; broker: string }, { destination, position }: WaitingForward): boolean {
     const kept = this.#forwards.kept.get(name);
     if (kept === undefined) return false;
+    // A *route* is demand that the connected cluster announces now, and `want` describes its subscribers.
     const routes = this.#demand.routesFor(destination).filter((found) => found.broker === broker);
     // A later message goes to the new cluster if that wants it, or if it is a reply to a temporary destination. An
     // older one needs a hand-over.
@@ -144,27 +154,39 @@ export class ReplacedBrokers {
     this.#discarded.add(queue);
   }
 
-  /** Begins to keep the queue's messages if its broker has been replaced. `returned`: the former cluster is back. */
-  #examine(queue: string, nowMs: number): 'returned' | null {
+  /**
+   * Compares the founding that the queue's broker announces with its durable interests. True: the former cluster is
+   * back, so the caller must stop keeping the messages. The first case that fits applies:
+   *
+   * 1. The broker is unreachable, its founding is recorded already, or `mayRemove` is false: nothing happens.
+   * 2. The queue is empty, and the cluster is known already or names no founding: nothing happens.
+   * 3. No durable interest is older than the founding, as always with `founded` 0. The connected cluster is then the
+   *    one for which the messages wait, and the result is true if they were kept.
+   * 4. The cluster is new, and the queue is empty: `listEnded` reports it.
+   * 5. The cluster is new, and messages wait: they are kept from now on.
+   *
+   * Nothing repeats a call that has ended in case 1. The queue is examined again only when one of the two routes that
+   * name the founding changes.
+   */
+  #examine(queue: string, nowMs: number): boolean {
     const broker = bareName(queue);
     const host = hostOf(queue);
     const founded = this.#findFounding(broker, host);
     const kept = this.#forwards.kept.get(queue);
-    // `mayRemove` is false until the log has the entry `beginForwardQueues`, which the first link causes.
-    if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return null;
-    // With nothing to keep, a new cluster is only reported, and only once. A broker with `founded` 0 is not new.
+    // `mayRemove` permits deleting messages from forward queues, which `discard` needs in order to end the keeping. It
+    // is false only until the log has the entry `beginForwardQueues`, which the broker's first link causes.
+    if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return false;
     const isKnown = this.#newClusters.get(queue)?.founded === founded;
     const holdsMessages = this.#forwards.holdsMessages(queue);
-    if (!holdsMessages && (isKnown || founded === 0)) return null;
-    // A durable interest from before the founding belongs to a former cluster. If there is none, the connected cluster
-    // is the one for which the messages wait.
+    if (!holdsMessages && (isKnown || founded === 0)) return false;
+    // A durable interest from before the founding belongs to a former cluster.
     const topics = this.#interests.durableOf(broker, host).filter(({ since }) => since[0] < founded).length;
-    if (topics === 0) return kept === undefined ? null : 'returned';
+    if (topics === 0) return kept !== undefined;
     this.#newClusters.set(queue, { founded, ended: holdsMessages ? null : { broker, topics }, atMs: nowMs });
-    if (!holdsMessages) return null;
+    if (!holdsMessages) return false;
     this.#forwards.keep(queue, founded);
     this.#discarded.delete(queue);
-    return null;
+    return false;
   }
 
   /** Returns the first incarnation that the broker has last announced; 0: it names none; null: it can't be reached. */

@@ -15,6 +15,7 @@ export interface SkippedForward extends WaitingForward {
  */
 interface Skipped {
   first: SkippedForward;
+  /** No skipped message of this topic and path lies beyond it. Once the queue begins later, all of them are gone. */
   lastPosition: number;
 }
 
@@ -53,6 +54,7 @@ export class ForwardCursor {
   /** The skipped topics that the next `review` examines again. */
   #changed = new Set<string>();
   #isAllChanged = false;
+  /** The number of skipped topics at which `#prune` runs next. */
   #pruneAt = prunedFrom;
   /**
    * The topics and paths for which the cursor has moved back. `#frontier` is where it stood before. Up to `#frontier`,
@@ -73,7 +75,8 @@ export class ForwardCursor {
 
   /**
    * Moves back to the first message that the link no longer has to pass over. `firstPosition`: that of the queue's
-   * first message.
+   * first message. `isSkipped` is asked for the first message of each changed topic and path. It may call `noteChange`,
+   * which then counts for the next review.
    */
   review(firstPosition: number, isSkipped: (message: SkippedForward) => boolean): void {
     if (this.#skipped.size >= this.#pruneAt) this.#prune(firstPosition);
@@ -91,7 +94,10 @@ export class ForwardCursor {
       }
   }
 
-  /** A message has returned to the queue, or may be tried again. `inLane`: its record if a shared lane holds it. */
+  /**
+   * A message has returned to the queue, or may be tried again. `inLane`: its record if a shared lane holds it. Unless
+   * its topic is skipped, the cursor moves back to it. `#frontier` moves back too, so that `skip` cannot jump over it.
+   */
   returnTo(message: WaitingForward, inLane: SkippedForward | null): void {
     this.origins?.noteReturn(message);
     if (this.joinsSkipped(inLane ?? message)) return;
@@ -130,7 +136,10 @@ export class ForwardCursor {
         if (lastPosition >= firstPosition && !this.#changed.has(topic)) yield first;
   }
 
-  /** Tells the messages of a topic apart that may take different routes. */
+  /**
+   * Tells the messages of a topic apart that may take different routes: by their path, and by whether they are kept
+   * (`keptThrough`).
+   */
   #groupOf({ path, position }: WaitingForward): string {
     return position > this.keptThrough ? path.join() : `kept ${path.join()}`;
   }

@@ -90,6 +90,10 @@ type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
  * - The messages of one topic and path leave a queue in order, apart from those that are too large.
  * - A cursor that has skipped a topic hears of every event that could let the topic go (`noteChange`).
  * - While ordinary queues wait for the link too, they and the forward queues get its window in turn.
+ *
+ * A *turn* is one pass of the master's event loop. A cursor's `from` is the first position that its link has not
+ * examined. `skip` makes the cursor pass over a topic, `joinsSkipped` adds a message to a skipped topic, and
+ * `noteChange` makes the next `review` judge that topic again.
  */
 export class ForwardReader {
   readonly oversized: OversizedForwards;
@@ -126,6 +130,7 @@ export class ForwardReader {
     if (this.#cursors.size === 0) return;
     for (const { broker, destination } of changes) {
       if (!isTopicDemand(destination) && !isPresence(destination)) continue;
+      // A pattern, the route for replies or a broker's general route (`isPresence`) can affect any topic.
       const topic = isNamedTopic(destination) && !hasWildcard(destination) ? destination : null;
       this.reconsider(forwardQueueIn(hostOf(destination), broker), topic);
     }
@@ -146,6 +151,8 @@ export class ForwardReader {
       this.#updateCursors();
       this.#assignQueues();
     }
+    // `takeReleased` returns the lanes whose hold has ended. A lane's `addressee` is the broker that its messages are
+    // for.
     for (const link of links.values())
       for (const { destination, addressee } of link.takeReleased())
         this.#cursors.get(forwardQueueIn(link.filter.host, addressee))?.get(link)?.noteChange(destination);
@@ -158,6 +165,8 @@ export class ForwardReader {
    * Binds messages to the link, with one copy for all brokers that are at the same message. Each queue is read in the
    * order of the log, but the origins of a backlog take turns. Returns the log position before which no message waits
    * for the link any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
+   *
+   * The result is Infinity if nothing waits or the link does not send, and 0 if the log has accepted nothing.
    */
   read(link: AnyLink, keepsLogOrder: boolean): number {
     if (this.#queues.length === 0 || !link.isSending) return Infinity;
@@ -194,7 +203,15 @@ export class ForwardReader {
     if (!cursor.origins.endTurn()) this.#dueMs = this.#nowMs;
   }
 
-  /** Moves the cursors on, and reserves the link's window for the copies that it returns. */
+  /**
+   * Moves the cursors on, and reserves the link's window for the copies that it returns. Each step examines one
+   * position. It binds the message there, binds a message that overtakes it, or passes over it. The loop ends in one of
+   * three ways:
+   *
+   * - No source has a further message.
+   * - A message could go, but the window is full or belongs to the ordinary queues. The cursors stay at that message.
+   * - `examinedPerTurnMax` steps are done, and another turn is due at once.
+   */
   #choose(link: AnyLink, sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
     const { remoteDemand } = this.#context;
     const turns = this.#turnsOf(link);
@@ -220,6 +237,7 @@ export class ForwardReader {
         // The message at the cursors has not gone yet, so they stay.
         if (overtaking !== null) continue;
       }
+      // The frontier stays before the position, because after a retry other sources may still be at this message.
       turns.frontier = Math.max(turns.frontier, position - 1);
       for (const source of at) {
         const { queue, cursor } = source;
@@ -284,7 +302,10 @@ export class ForwardReader {
       }
   }
 
-  /** A message is back in its queue, or is due for another attempt. */
+  /**
+   * A message is back in its queue, or is due for another attempt. If the queue still has it, that queue is in
+   * `#queues` and `#cursors`, which `beginTurn` has just updated.
+   */
   #handleReturn(queue: string, position: number, isOversized: boolean): void {
     const message = this.#forwards.next(queue, position);
     if (message?.position !== position) return;
@@ -322,10 +343,12 @@ export class ForwardReader {
     const byLink = this.#cursors.get(queue.name)!;
     const known = byLink.get(link);
     const keptThrough = this.#forwards.kept.get(queue.name)?.through ?? 0;
+    // The messages up to `keptThrough` are kept for a broker's former data. If that changes, the link reads anew.
     const cursor = known?.keptThrough === keptThrough ? known : new ForwardCursor(keptThrough);
     byLink.set(link, cursor);
     const isLaneHeld = ({ destination }: SkippedForward): boolean =>
       link.lanes.isLaneHeld({ destination, addressee: queue.broker });
+    // The callback returns true if the topic stays skipped.
     cursor.review(queue.firstPosition, (message) => {
       if (message.isOfSharedLane) return isLaneHeld(message);
       const verdict = this.#judge(link, queue, message);
@@ -362,6 +385,10 @@ export class ForwardReader {
     return verdict === 'send';
   }
 
+  /**
+   * Decides in this order: whether the message is kept back, whether any link takes it, whether that is this link and
+   * its lane is free, and whether it may go now. If a link would take it with the size 0, only its size stops it.
+   */
   #judge(link: AnyLink, queue: ForwardQueue, message: WaitingForward): Verdict {
     const { router, replaced } = this.#context;
     const { broker } = queue;

@@ -24,11 +24,16 @@ export interface ForwardQueue {
   readonly messages: number;
   readonly bytes: number;
   readonly firstPosition: LogPosition;
+  /** While the queue is paused, no link reads it. */
   readonly isPaused: boolean;
 }
 
-/** A message of a forward queue. */
+/**
+ * A message of a forward queue. `destination` is its topic, `path` the brokers that it has passed, and `arrivedMs` the
+ * time at which it reached this broker.
+ */
 export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
+  /** The position of the message's entry in the log, which is also its id. */
   readonly position: number;
   /** The message has expired, or an entry that takes it from the queue is proposed. Links pass over it. */
   readonly isLeaving: boolean;
@@ -60,6 +65,7 @@ const purgedPerEntryMax = 4000;
 export class MasterForwards {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
+  /** What the applied entries report to the master's links. This class reads only `late`. */
   readonly #changes: LinkChanges;
   /** Expires messages that older versions have queued. Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
@@ -146,6 +152,7 @@ export class MasterForwards {
     const { forward, expiresAtMs } = list.found.traits!;
     const { way, arrivedMs } = forward!;
     const { topic: destination, path } = way;
+    // A message has a `holder` while an entry that takes it is in flight. `expiresAtMs` 0 means never.
     const isLeaving = list.holder !== noHolder || (expiresAtMs !== 0 && expiresAtMs <= this.#context.now());
     return { destination, path, arrivedMs, position: list.position, bytes: list.size, isLeaving };
   }
@@ -175,7 +182,10 @@ export class MasterForwards {
     this.#proposeBeginAndLinkLists();
   }
 
-  /** Returns where this broker's links in that virtual host lead; null: not all of its links are known yet. */
+  /**
+   * Returns the peer, the filter and the most hops of each of this broker's links in that virtual host; null: not all
+   * of its links are known yet.
+   */
   exitsIn(host: string): readonly LinkExit[] | null {
     if (!this.#context.state.links.hasAllLinks(this.networkLinks)) return null;
     return this.networkLinks.own.flatMap((one) => (one.host === host ? one.exits : []));
@@ -188,6 +198,7 @@ export class MasterForwards {
   bind(link: string, messages: readonly TopicBinding[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
     if (!this.#proposer.propose({ type: 'bindTopic', link, messages })) return false;
+    // `proposer.position` is that of the last proposed entry. `startSettlement` makes the dispatcher hold a message.
     this.#lastBindings.set(link, proposer.position);
     for (const { position, to } of messages)
       for (const broker of to) dispatcher.startSettlement(null, findForward(state, broker, position)!.name, position);

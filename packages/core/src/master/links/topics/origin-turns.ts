@@ -45,6 +45,7 @@ function originOf({ path }: WaitingForward): string {
  */
 export class OriginTurns {
   readonly #queue: QueueReading;
+  /** Invariant: each group of `#groupOfOrigin` is in this list, which has at most `groupsMax` groups. */
   #groups: Group[] = [];
   readonly #groupOfOrigin = new Map<string, Group>();
   /** One of the origins of each topic. Null: all messages so far have the same origin. */
@@ -91,7 +92,7 @@ export class OriginTurns {
     if (message.position < this.#assignedBefore) this.#assign(message);
   }
 
-  /** The link sends the message. */
+  /** The link sends the message. Its group is due again when the clock has advanced by the message's bytes. */
   noteChosen(message: WaitingForward): void {
     const group = this.#groupOfOrigin.get(originOf(message));
     // A single group shares the link with nobody, so its bytes need not be counted.
@@ -105,7 +106,10 @@ export class OriginTurns {
     return this.#chosen.has(position);
   }
 
-  /** Returns the message of another group that goes before the link's next one; null: none does. */
+  /**
+   * Returns the message of another group that goes before the link's next one; null: none does. Of the groups that are
+   * due strictly before that of `next`, and whose oldest message may be sent, the earliest wins.
+   */
   findOvertaking(next: WaitingForward, maySend: (message: WaitingForward) => boolean): WaitingForward | null {
     const own = this.#groupOfOrigin.get(originOf(next));
     if (own === undefined) return null;
@@ -134,7 +138,10 @@ export class OriginTurns {
     return Math.max(group.dueAt, this.#progress);
   }
 
-  /** Null: the group has no message, or the search goes on in a later turn. */
+  /**
+   * Returns the group's oldest waiting message, and moves `from` up to it. Null: the group has no message, or the
+   * search goes on in a later turn.
+   */
   #findOldest(group: Group): WaitingForward | null {
     while (group.from <= group.last && this.#searchStepsLeft > 0) {
       const message = this.#queue.next(group.from);
@@ -155,6 +162,7 @@ export class OriginTurns {
     const { destination, position } = message;
     const origin = originOf(message);
     const known = this.#groupOfOrigin.get(origin);
+    // The second origin has appeared, and no topics are recorded yet.
     if (known === undefined && this.#groups.length > 0 && this.#originOfTopic === null)
       return this.#restartWithTopics();
     const group = known ?? this.#addOrigin(origin);

@@ -18,6 +18,7 @@ interface Group {
   readonly positions: Set<number>;
   /** The size of the largest message that the group has had. */
   bytesMax: number;
+  /** The pause after the last failed attempt. */
   pauseMs: number;
   /** When `takeDue` next releases messages of the group, or forgets the group if it has none. */
   dueMs: number;
@@ -80,7 +81,10 @@ export class OversizedForwards {
     this.dueMs = Math.min(this.dueMs, group.dueMs);
   }
 
-  /** Forgets the messages that the links should try again, and returns them. */
+  /**
+   * Forgets the messages that the links should try again, and returns them. A group that is due releases one message,
+   * or twice as many as last time if none of those has come back. A group that is due and empty is deleted.
+   */
   takeDue(nowMs: number): readonly { readonly queue: string; readonly position: number }[] {
     if (nowMs < this.dueMs) return [];
     const due: { queue: string; position: number }[] = [];
@@ -101,6 +105,7 @@ export class OversizedForwards {
     return due;
   }
 
+  /** Describes the groups for operators. The messages of an open attempt still count. */
   list(): readonly OversizedMessages[] {
     return [...this.#groups.values()].flatMap((group) => {
       const { destination, broker, tried, bytesMax } = group;

@@ -23,6 +23,9 @@ interface Outage {
  * 12:05, so the gap comes behind these. A subscriber here gets `gap:true` with its first message that was sent after
  * 12:01, which may come from a local producer. It gets it again with the first one that was sent after 12:03, halfway
  * through the gap, because Paris has dropped further messages since the first mark.
+ *
+ * The second mark must come after the messages that Paris has kept, and no later than the first one after the gap. This
+ * broker knows neither end of the gap exactly, and the middle is furthest from both.
  */
 export class SourceOutages {
   readonly #context: LinkContext;
@@ -41,7 +44,10 @@ export class SourceOutages {
     this.#earlierSenders = new Set(Array.from(context.local.state.receivedProgress(), ({ id }) => id.broker));
   }
 
-  /** A link or a route to that broker has come or gone. */
+  /**
+   * A link or a route to that broker has come or gone. If the source is lost, an outage begins. If it has returned too
+   * late, the gap is reported. Otherwise nothing is reported.
+   */
   update(broker: string, host: string): void {
     const { local, options } = this.#context;
     const key = keyInHost(broker, host);
@@ -57,7 +63,7 @@ export class SourceOutages {
     const gapFromMs = this.#findGapStart(broker, this.#outages.get(key));
     this.#outages.delete(key);
     // The source may have noticed the outage earlier than this broker, so a return within the margin counts as a gap
-    // too.
+    // too. The mark lies at least `clockMarginMs` in the past, so that the source's next message gets it.
     if (nowMs >= gapFromMs - marginShare * options.holdMs)
       this.#report(host, Math.min((gapFromMs + nowMs) / 2, nowMs - clockMarginMs));
   }
@@ -105,6 +111,7 @@ export class SourceOutages {
    */
   #report(host: string, fromMs: number): void {
     const { local, proposals } = this.#context;
+    // `proposals` repeats the call until the log accepts the entry.
     proposals.add(() => local.writer.reportGap(host, fromMs));
   }
 }

@@ -33,6 +33,7 @@ export class UnstoredBuffer {
   readonly #drops: Pick<UnstoredMessages, 'countDropped'>;
   readonly #bytesMax: number;
   readonly #messages = new Fifo<UnstoredMessage>();
+  /** The sum of `sizeOf` the waiting messages. */
   #bytes = 0;
   /**
    * The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone. A
@@ -52,7 +53,10 @@ export class UnstoredBuffer {
     return this.#messages.size === 0;
   }
 
-  /** False: the message is dropped. `unsentBytes`: the bytes that wait in the link's connection. */
+  /**
+   * False: the message is dropped. `unsentBytes`: the bytes that wait in the link's connection. The limits apply to
+   * what waits already, so the size of the new message does not matter.
+   */
   add(unstored: UnstoredMessage, unsentBytes: number): boolean {
     const memoryBytes = this.#bytes + this.#messages.size * overheadBytes + unsentBytes;
     if (this.#bytes >= this.#bytesMax || memoryBytes > memoryBytesMax) {

@@ -62,7 +62,10 @@ export class UnstoredMessages {
     this.#lastInterestPosition = position;
   }
 
-  /** Call it before a stored topic message is proposed. False: the log accepts nothing now, so that message waits. */
+  /**
+   * Call it before a stored topic message is proposed. If a received non-stored message is unconfirmed, it writes the
+   * unconfirmed messages to the log (`logIncomplete`). False: the log accepts nothing now, so the stored message waits.
+   */
   logUnconfirmed(): boolean {
     const { distribution } = this.#context;
     return this.#lastUnstoredNumber <= distribution.completed || distribution.logIncomplete();
@@ -76,6 +79,7 @@ export class UnstoredMessages {
   /** Gives a topic message that is not stored to this broker's subscribers. */
   deliver({ destination, timestampMs, ...message }: ForwardedMessage): void {
     const { advisories, topicDispatcher, distribution, streams, options, state } = this.#context;
+    // The message has no log position, so it takes an id from the same source as the broker's advisory messages.
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
     const publication = { type: 'publish', ...received } as const;
     const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
@@ -89,7 +93,8 @@ export class UnstoredMessages {
     } else distribution.add(publication, after);
     this.#lastUnstoredNumber = distribution.last;
 
-    // The topic's own stream may still store the message. All other streams that collect the topic get a gap.
+    // A *stream* is a queue that keeps its messages for several readers. The topic's own stream may still store the
+    // message. All other streams that collect the topic get a *gap*, which tells their readers of a missed message.
     const isRetained = retainUnstored(this.#context, destination, timestampMs, message);
     streams.noteMissed(destination, isRetained);
   }

@@ -11,9 +11,15 @@ import { DestinationIndex } from '../../../model/destinations/destination-index.
  */
 interface SeriesLanes {
   readonly id: SeriesId;
-  /** The number of each closed lane's last refused transfer, the lowest first. */
+  /**
+   * The number of each closed lane's last refused transfer, by the names from `lanesOf`. Invariant: the map is in
+   * ascending order of these numbers.
+   */
   readonly refused: Map<string, number>;
-  /** The same for each closed shared lane, whose name is the list of its topics and patterns. */
+  /**
+   * The number of each closed shared lane's last refused transfer, in any order. The lane's name is the list of its
+   * topics and patterns, which `splitComposite` takes apart.
+   */
   readonly shared: Map<string, number>;
   /** The keys of `shared`, by their topics and patterns. */
   readonly sharedByTopic: DestinationIndex<string>;
@@ -107,7 +113,10 @@ export class ClosedLanes {
     return lanes;
   }
 
-  /** A new series begins with the oldest messages, so all its lanes are open. */
+  /**
+   * Returns the closed lanes of the series, and forgets those of another series of its link. A new series begins with
+   * the oldest messages, so all its lanes are open.
+   */
   #find(series: SeriesId): SeriesLanes | undefined {
     if (this.#bySender.size === 0) return undefined;
     const known = this.#bySender.get(receivedSeriesKey(series));
@@ -117,7 +126,7 @@ export class ClosedLanes {
   }
 }
 
-/** `refusedAs`: the number of the lane's last refused transfer. */
+/** Whether the lane holds the transfer back. `refusedAs`: the number of the lane's last refused transfer; 0: none. */
 function couldOvertake({ number, settled, isRetry }: ReceivedTransfer, refusedAs: number): boolean {
   // The sender had already processed the refusal when it chose this message. So it has sent the refused messages
   // again before this one, or it does not have them any more.
@@ -150,6 +159,7 @@ function forgetSettled({ refused, shared, sharedByTopic, sharedByNumber }: Serie
   for (const [number, closed] of sharedByNumber) {
     if (number > settled) break;
     sharedByNumber.delete(number);
+    // A lane that a later transfer has closed again stays closed.
     for (const lane of closed.filter((one) => shared.get(one) === number)) {
       shared.delete(lane);
       for (const topic of splitComposite(lane)) sharedByTopic.delete(topic, lane);

@@ -92,14 +92,17 @@ export class LinkOutbox {
    * Adds an action. A client's message is held while `awaitedBatch`, which has all subscriptions to topics that this
    * broker knows now, is beyond `sentBatch`. Most messages of the protocol are never held, so the announcement itself
    * can pass.
+   *
+   * `progress` is null if the link announces nothing. Once a message is held, all later stored and non-stored messages
+   * are held behind it.
    */
   push(action: SendAction): void {
     const progress = this.#demand.progressOf(this.#link);
     const message = action.type === 'send' ? action.message : null;
-    const isTransfer = message === null;
-    const isEarly = isTransfer && progress !== null && progress.awaitedBatch > progress.sentBatch;
+    const isClientMessage = message === null;
+    const isEarly = isClientMessage && progress !== null && progress.awaitedBatch > progress.sentBatch;
     // The beginning and the end of a series keep their place among the transfers.
-    const isBehind = this.#held.length > 0 && (isTransfer || message.type === 'begin' || message.type === 'end');
+    const isBehind = this.#held.length > 0 && (isClientMessage || message.type === 'begin' || message.type === 'end');
     if (!isEarly && !isBehind) return void this.#waiting.push(action);
     this.#held.push({ action, batch: progress?.awaitedBatch ?? 0 });
   }
@@ -107,6 +110,14 @@ export class LinkOutbox {
   /**
    * Sends all messages that are ready. Returns the number of a message that this master can't read from the log, or
    * null. It stops at a message that has to wait or is unreadable, and the next call begins with that one.
+   *
+   * A stored message takes the first case that fits:
+   *
+   * 1. It is not bound any more: it is skipped.
+   * 2. It is of a topic, and an earlier non-stored message may not leave yet: it waits.
+   * 3. Its record in the log is unreadable: its number is returned.
+   * 4. Its record is not in memory: it waits, and the next records are requested.
+   * 5. It is sent.
    */
   pump(): number | null {
     if (this.#held.length > 0) this.#release(this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
@@ -116,6 +127,7 @@ export class LinkOutbox {
       else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
       else {
         // A message that is not bound any more was settled while it waited here. The receiver has it, so it is skipped.
+        // `copy` is what the replicated state has of the message: its log position, but not its bytes.
         const bound = this.#local.state.seriesOf(this.#link);
         const copy = bound?.at(action.number);
         if (this.#local.checksInvariants && copy !== undefined)

@@ -10,6 +10,7 @@ import type { MasterContext } from '../../master-context.ts';
 import { ClosedLanes } from './closed-lanes.ts';
 import { findSharedLanes } from './shared-lanes.ts';
 
+/** The addressees of a message that needs room only in this broker's own queues, and none for other brokers. */
 const onlyHere = { includesThisBroker: true, others: [] };
 
 /**
@@ -91,7 +92,10 @@ export class TransferAdmission {
     };
   }
 
-  /** True if the message must be refused at present: there is no room, or it would overtake a refused one. */
+  /**
+   * True if the message must be refused at present: there is no room, or it would overtake a refused one. `findShared`
+   * returns the closed shared lanes that hold the transfer back, and `holdsBack` checks its own lanes.
+   */
   staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
     if (!marksRetries(transfer)) return this.#lacksRoom(transfer, priced);
     if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
@@ -103,6 +107,10 @@ export class TransferAdmission {
     if (marksRetries(transfer)) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
   }
 
+  /**
+   * Returns the shared lanes that the transfer's refusal closes. If closed lanes have held it back, it closes these
+   * again. Otherwise it closes one for each full queue that would get the message (`findSharedLanes`).
+   */
   #sharedLanesClosedBy(transfer: ReceivedTransfer, priced: PricedMessage): readonly string[] {
     if (transfer.refusal !== 'destination' || !mayShareLanes(transfer, priced)) return [];
     const closed = this.#closedLanes.findShared(transfer);

@@ -49,9 +49,13 @@ export class TransferReader {
     const { destination, position, forward, place } = copy;
     const record = this.#records.take(position);
     if (record === recordNotRead || record === recordUnreadable) return record;
+    // A *dead letter* is a message that was moved out of its queue. This has the reason and that queue; null: not one.
     const storedDeadLetter = place?.traits?.deadLetter ?? null;
     const message = readMessage(record, { position, destination, deadLetter: storedDeadLetter });
 
+    // `arrival.path` lists the brokers before this one. `to` has the brokers that a topic's message is for, each with
+    // the message's number for it. `origin` is the broker that has assigned these numbers. A queue's message has
+    // neither.
     const arrival = place === null ? readMessageOrigin(message) : readOriginInQueue(message);
     const path = [...arrival.path, state.links.self.broker].slice(-pathBrokersMax);
     const to = forward?.to ?? [];

@@ -41,6 +41,7 @@ const noQueues: readonly string[] = [];
  */
 export class TransferWriter {
   readonly #context: MasterContext;
+  /** Learns of each message for a queue, because the credit that this broker grants depends on what has arrived. */
   readonly #capacity: LocalCapacityTracker;
   readonly #now: () => number;
   readonly #admission: TransferAdmission;
@@ -95,6 +96,9 @@ export class TransferWriter {
    *
    * `received.refusal` is the earlier result of `TransferAdmission.refusalOf`. A transfer without one can still be
    * refused here.
+   *
+   * The steps are: route a topic's message, check the room, and propose the entry. The routing may have to wait, and so
+   * may the proposal.
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
@@ -112,6 +116,7 @@ export class TransferWriter {
       route = topicRoute;
       missedQueues = this.#context.router.missedQueues;
     }
+    // `priced` describes the message for the limits: its size, its route, and the brokers for which it needs room.
     const priced = this.#admission.toPriced(message, route);
     // Only now are the message's queues known. If there is no room for it, the sender keeps it.
     if (transfer.refusal === null && this.#admission.staysAtSender(transfer, priced))
@@ -130,6 +135,7 @@ export class TransferWriter {
     const { state, streams } = this.#context;
     // Each entry of `to` is a broker, and the message's number for that broker.
     const mine = to.find(([broker]) => broker === state.links.self.broker);
+    // No stream stores the message. A *stream* keeps messages for several readers, and a *gap* tells them of a loss.
     const isRetained = false;
     if (mine !== undefined && this.#overtaken.add(`${destination} ${origin} ${mine[1]}`))
       streams.noteMissed(destination, isRetained);
@@ -177,6 +183,7 @@ export class TransferWriter {
     if (isTopic(destination)) {
       this.#unstored.noteStored(position);
       for (const queue of missedQueues) this.#overflows.count(queue, transfer.series.broker);
+      // Counts the message as dropped for each of `missedQueues`.
       router.reportMissed();
     } else {
       this.#capacity.noteArrival(destination, position);
