@@ -16,7 +16,7 @@ export class RecentIds {
     return this.#ids.get(id);
   }
 
-  /** `source`: where the id was seen. */
+  /** `source`: where the id was seen. Adding a known id replaces its source, and does not make the id younger. */
   add(id: string, source: string = ''): void {
     this.#ids.set(id, source);
     if (this.#ids.size <= idsMax) return;
@@ -38,7 +38,10 @@ export class RecentIds {
  * messages in the other direction, by subscribing at the remote broker.
  */
 export class BridgeMemory {
-  /** The messages from an ActiveMQ that this broker has stored. ActiveMQ delivers one again if its ACK was lost. */
+  /**
+   * The ids of the queue messages from an ActiveMQ that this broker has stored. ActiveMQ delivers a message again if
+   * its ACK was lost, and the bridge then only acknowledges it.
+   */
   readonly stored: RecentIds = new RecentIds();
   /**
    * Messages that the remote broker has confirmed without the link learning of it: the link went down first, or had
@@ -46,15 +49,22 @@ export class BridgeMemory {
    * sending it.
    */
   readonly confirmed: RecentIds = new RecentIds();
-  /** The sessions of the link's connections. ActiveMQ reports their subscriptions like those of any client. */
+  /**
+   * The session ids of the link's own connections. ActiveMQ reports their subscriptions like those of any client, and
+   * the bridge must not count them as consumers there.
+   */
   readonly sessions: RecentIds = new RecentIds();
   readonly durables: RemoteDurableSubscriptions = new RemoteDurableSubscriptions();
   readonly drained: DrainProgress = new DrainProgress();
-  /** Queues that are not fetched until they have room for a message of this size. */
+  /**
+   * By queue: the size in bytes of a message for which this broker had no room. The queue is not fetched until such a
+   * message fits.
+   */
   readonly full: Map<string, number> = new Map();
   /**
-   * By queue: a reduced prefetch for the next subscription. It is set when a subscription ends with messages that this
-   * broker could not store, parse or hold in memory, so that the next one fetches fewer messages in vain.
+   * By queue: a reduced *prefetch*, the limit of unacknowledged messages, for the next subscription. It is set when a
+   * subscription ends with messages that this broker could not store, parse or hold in memory, so that the next one
+   * fetches fewer messages in vain. The bridge raises it again when many messages in a row are stored.
    */
   readonly prefetch: Map<string, number> = new Map();
   /** Queues that are not fetched until an operator pauses or changes the link, each with the cause. */
@@ -74,13 +84,14 @@ export interface DrainedQueue {
 }
 
 /**
- * Counts the messages that a link has drained from the remote broker. The counts outlive connections, but not the
- * mastership.
+ * Counts the messages that a link has drained from the remote broker. The counts outlive connections, but another
+ * master does not know them.
  */
 class DrainProgress {
+  /** By configured name or pattern. `lastMs` means nothing while `messages` is 0. */
   readonly #counts = new Map<string, { readonly pattern: DestinationPattern; messages: number; lastMs: number }>();
 
-  /** Sets the drained queues. Names that stay keep their counts. */
+  /** Sets the drained queues. Names that stay keep their counts. A name that can't be parsed is left out. */
   setDrains(drains: readonly string[]): void {
     for (const name of this.#counts.keys()) if (!drains.includes(name)) this.#counts.delete(name);
     for (const name of drains) {

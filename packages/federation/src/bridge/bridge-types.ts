@@ -2,6 +2,11 @@
  * The inputs and outputs of a `Bridge`, which lets a link reach another product over plain STOMP. The bridge does no
  * I/O. Its caller reports what the *remote broker* sends as `RemoteEvent`s, and performs the `BridgeAction`s that
  * result. `M` is the type of a message.
+ *
+ * The *link* is the part of this broker that exchanges messages with one other broker. It takes the bridge for a
+ * Lockstep broker. The bridge *sends* the link's messages to the remote broker, and *fetches* messages from there by
+ * subscribing. It numbers its STOMP connections, and `connection` is always such a number. A *receipt* is the remote
+ * broker's confirmation of a frame. A *destination* is a queue or topic.
  */
 import type { ForwardedMessage, LinkDropCause, LinkMessage, Refusal } from '@lockstep/core';
 
@@ -38,9 +43,9 @@ export interface RemoteDelivery<M> {
 
 export interface RemoteSubscription {
   readonly id: string;
-  /** A name, or a pattern with ActiveMQ or for an exchange. */
+  /** A name. It can also be a pattern at an ActiveMQ, or for the topics that stand for an exchange of a RabbitMQ. */
   readonly destination: string;
-  /** null: everything. */
+  /** The condition that messages must meet; null: the subscription gets all messages. */
   readonly selector: string | null;
   /** The greatest number of unacknowledged messages. */
   readonly prefetch: number;
@@ -71,14 +76,19 @@ export type RemoteEvent<M> =
   /** The last event of a connection, also after `close` and `destroy`. Every other ERROR ends the connection. */
   | { readonly type: 'closed'; readonly connection: number; readonly reason: string; readonly fault: ConnectionFault };
 
-/** What the bridge asks of one of its connections. The first action with a new number opens a connection. */
+/**
+ * What the bridge asks of one of its connections. The first `send`, `begin` or `subscribe` with a new number opens a
+ * connection. The bridge never gives a number to a second connection.
+ */
 export type ConnectionAction<M> = { readonly connection: number } & (
   | {
       readonly type: 'send';
       readonly message: M;
+      /** false: this broker has stored no copy, so the remote broker need not store the message either. */
       readonly isPersistent: boolean;
       /** The receipt id to request; null: none. */
       readonly receipt: string | null;
+      /** The id from an earlier `begin` on this connection; null: the SEND is not part of a transaction. */
       readonly transaction: string | null;
     }
   | { readonly type: 'begin'; readonly transaction: string }
@@ -99,7 +109,10 @@ export type ConnectionAction<M> = { readonly connection: number } & (
 export type BridgeAction<M> =
   /** Gives the link a message as if another Lockstep broker had sent it, after the current call has returned. */
   | { readonly type: 'toLink'; readonly message: LinkMessage<M> }
-  /** Requests notice of all consumers at the remote broker, on the link's first connection. */
+  /**
+   * Subscribes to ActiveMQ's *advisories*, its reports of consumers. They use the connection with which the link came
+   * up, which has no number.
+   */
   | { readonly type: 'subscribeToAdvisories' }
   | ConnectionAction<M>;
 
@@ -108,7 +121,8 @@ export interface LocalStore {
   /**
    * The link's committed *series*: the consecutive numbers of the messages that it sends; null: it has none. The
    * numbers up to `settled` are answered. `at` describes a later message, whose `position` is its place in this
-   * broker's log.
+   * broker's log. Such a message is *bound*: it has left its queue, and waits for the answer. `at` returns undefined
+   * for any other number.
    */
   bound(): {
     readonly settled: number;
@@ -116,7 +130,10 @@ export interface LocalStore {
   } | null;
   /** How many more messages the limits of the queue admit; Infinity: any number. */
   countFree(queue: string): number;
-  /** Why a message of that size can't be stored now; null: it can. */
+  /**
+   * Why a message of that size can't be stored now; null: it can. The `code` `too-large` means that waiting for room
+   * does not help.
+   */
   refusalOf(destination: string, bytes: number): Refusal | null;
   /** The bridge will not send this *transient* message, of which this broker has stored no copy. */
   countDropped(message: BridgedMessage, cause: LinkDropCause): void;

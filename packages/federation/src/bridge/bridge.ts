@@ -26,6 +26,7 @@ export interface BridgeOptions<M> {
   readonly broker: string;
   /** The id by which this network knows the remote broker. No Lockstep broker has such an id. */
   readonly peer: string;
+  /** The link's name. */
   readonly link: string;
   readonly product: 'activemq' | 'rabbitmq' | 'other';
   /** The remote broker reports its consumers by *advisories*, which are messages on special topics of an ActiveMQ. */
@@ -38,6 +39,7 @@ export interface BridgeOptions<M> {
   readonly listed: readonly string[];
   /** The pattern of the queues here that stand for reply queues of the remote broker; null: it has none. */
   readonly replies: string | null;
+  /** The destinations that may use the link. */
   readonly filter: LinkFilter;
   /**
    * The greatest number of unacknowledged messages per subscription, and of messages that the link sends unconfirmed.
@@ -45,7 +47,13 @@ export interface BridgeOptions<M> {
   readonly prefetch: number;
   /** Greater than for every earlier bridge of the link, in milliseconds since the epoch. */
   readonly openedMs: number;
+  /**
+   * What the link remembers from its earlier bridges: the ids of the messages that this broker has `stored` or the
+   * remote broker has `confirmed`, the bridge's own `sessions`, the remote broker's durable subscriptions (`durables`),
+   * and the counts of `drained` messages.
+   */
   readonly memory: BridgeMemory;
+  /** Reads this broker's limits, and the link's messages that wait for an answer (`bound`). */
   readonly store: LocalStore;
   /** Size of header block and body. */
   readonly sizeOf: (message: M) => number;
@@ -53,7 +61,10 @@ export interface BridgeOptions<M> {
   readonly checksInvariants?: boolean;
 }
 
-/** Demand for all messages of a destination, without a limit. */
+/**
+ * Demand for all messages of a destination (`selectors`), in any number (`credit`). `durable` would mean that it
+ * continues while no client is connected.
+ */
 const anything = { credit: null, durable: false, selectors: null };
 
 /**
@@ -78,6 +89,9 @@ const anything = { credit: null, durable: false, selectors: null };
  * *Demand* says which destinations a broker's consumers want. *Credit* is the number of queue messages that a receiver
  * allows, counted for a queue or pattern, the *credit key*. A *series* is the consecutive numbers of one sender. The
  * link sends a numbered message as `handOver`, and one that it has not stored as `pass`.
+ *
+ * A message's `path` lists the brokers that it has passed. `isTopicDemand` is true for topics and their patterns.
+ * Methods append the actions for their caller to `out`.
  */
 export class Bridge<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
@@ -124,6 +138,7 @@ export class Bridge<M extends BridgedMessage> {
       memory,
       nextConnection,
       transfer: (delivery, isUrgent, out) => this.#transfer(delivery, isUrgent, out),
+      // True if another subscription has transferred the message. An unknown message is not a duplicate.
       isDuplicate: (delivery) =>
         (this.#topicTransfers.sourceOf(idOf(delivery)) ?? delivery.subscription) !== delivery.subscription,
     });
@@ -162,10 +177,13 @@ export class Bridge<M extends BridgedMessage> {
       case 'closeCredit':
         for (const creditKey of message.creditKeys) this.#credit.close(creditKey);
         break;
+      // The link starts or continues its series. It hands over again all that follows `settled`, the last number whose
+      // answer is in this broker's log, so the bridge gives up the messages that it has got so far.
       case 'begin':
         this.#sends.abandonAll();
         this.#sentMessages.begin(message.series, this.#options.store.bound()?.settled ?? 0, out);
         break;
+      // The link takes back the messages that have no answer.
       case 'end':
         this.#sentMessages.end(message.series, out);
         break;
@@ -175,6 +193,7 @@ export class Bridge<M extends BridgedMessage> {
       case 'pass':
         this.#send(message.message, null, nowMs);
         break;
+      // `progress` and `taken` are the link's answers to fetched messages.
       case 'progress':
         this.#handleOutcomes(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
         break;
@@ -211,6 +230,7 @@ export class Bridge<M extends BridgedMessage> {
         for (const destination of this.#consumers?.handleAdvisory(event.topic, event.body) ?? [])
           this.#updateRemoteDemand(destination);
         break;
+      // Either part may have used the connection. The other one does not know its number.
       case 'closed':
         this.#sends.handleClosed(event.connection, event.reason, event.fault, nowMs);
         this.#subscriptions.handleClosed(event.connection, event.reason, event.fault, nowMs);
@@ -227,19 +247,21 @@ export class Bridge<M extends BridgedMessage> {
       this.#yieldToLocalDemand();
     }
     this.#remoteDemand.flush(out);
+    // The bridge subscribes only after the link has accepted the series of the fetched messages.
     if (this.#fetchedMessages.isOpen) this.#subscriptions.flush(nowMs, out);
     if (this.#options.checksInvariants === true) this.#sends.checkInvariants();
   }
 
   /**
-   * The link is down, and the host closes all connections. `isRequested`: this broker has closed the link, so the next
-   * bridge tries the stopped queues again. A queue is *stopped* if it has a message that this broker cannot take, and
-   * that further deliveries might destroy.
+   * The link is down, and the caller closes all connections. `isRequested`: this broker has closed the link, so the
+   * next bridge tries the stopped queues again. A queue is *stopped* if it has a message that this broker cannot take,
+   * and that further deliveries might destroy.
    */
   end(isRequested: boolean, nowMs: number): void {
     const { memory } = this.#options;
     this.#subscriptions.endAll(nowMs);
     this.#sends.end();
+    // The remote broker has these messages, and the link does not know it. The next bridge must not send them again.
     for (const id of this.#sentMessages.unreported) memory.confirmed.add(id);
     if (isRequested) memory.stopped.clear();
   }
@@ -253,6 +275,8 @@ export class Bridge<M extends BridgedMessage> {
   /** `number`: the message's number on the link; null: it is transient, so nobody stores or confirms it. */
   #send(message: M, number: number | null, nowMs: number): void {
     const { store, sizeOf } = this.#options;
+    // A message keeps its position in the log when the link hands it over again, so `memory.confirmed` recognizes its
+    // id.
     const bound = number === null ? undefined : store.bound()?.at(number);
     const id = bound === undefined ? `transient ${++this.#transientCount}` : `${message.destination} ${bound.position}`;
     const bytes = bound?.size ?? sizeOf(message);
@@ -260,6 +284,10 @@ export class Bridge<M extends BridgedMessage> {
     this.#sends.add({ message, id, bytes, number }, nowMs);
   }
 
+  /**
+   * Answers the link's *hello*, its first message, and announces the demand that is known from the start. The answer
+   * speaks for the remote broker: `sends` means that messages come from there, and `takes` that it accepts some.
+   */
   #sendHello(out: BridgeAction<M>[]): void {
     const { peer, link, drains, listed, replies } = this.#options;
     const sends = this.#receives;
@@ -286,7 +314,10 @@ export class Bridge<M extends BridgedMessage> {
     if (replies !== null) this.#remoteDemand.setDemand(replies, anything);
   }
 
-  /** A broker that does not report its consumers gets a queue's messages only while there is no demand here. */
+  /**
+   * A broker that does not report its consumers gets a queue's messages only while there is no demand here. Otherwise
+   * the bridge would fetch the messages that it has just sent.
+   */
   #yieldToLocalDemand(): void {
     if (this.#consumers !== null || !this.#options.fetches) return;
     for (const destination of this.#options.listed) {
@@ -295,6 +326,10 @@ export class Bridge<M extends BridgedMessage> {
     }
   }
 
+  /**
+   * By name or pattern. A queue's prefetch does not exceed what its consumers take at a time. `isShared`: the
+   * subscription may share a connection with others. A drained queue replaces a subscription of the same name.
+   */
   #wantedSubscriptions(): ReadonlyMap<string, WantedSubscription> {
     const { prefetch, product, drains } = this.#options;
     const found = new Map<string, WantedSubscription>();
@@ -309,7 +344,11 @@ export class Bridge<M extends BridgedMessage> {
     return found;
   }
 
-  /** Names and patterns to subscribe to because of demand here. */
+  /**
+   * Names and patterns to subscribe to because of demand here. At a broker that does not report its consumers, these
+   * are the listed ones that somebody wants. At an ActiveMQ, they are the parts of the demand that pass the filter,
+   * without those that another wanted pattern covers.
+   */
   #wantedNames(): readonly string[] {
     const { fetches, listed, filter } = this.#options;
     if (!fetches) return [];
@@ -317,6 +356,16 @@ export class Bridge<M extends BridgedMessage> {
     return removeCovered([...this.#localDemand.destinations].flatMap((name) => filter.passingParts(name)));
   }
 
+  /**
+   * Handles a MESSAGE. The first case that applies decides:
+   *
+   * 1. Its subscription has ended: the message is ignored.
+   * 2. Its destination can't be true: the message is reported as an obstacle, and not stored.
+   * 3. The subscription `defers` it, because it has already got that message from another queue of its pattern, or has
+   *    deferred an earlier one of this queue. The next subscription gets the message.
+   * 4. It is an unwanted message of a topic, or is already stored: it is only acknowledged.
+   * 5. Otherwise the subscription holds it until `#transfer` gives it to the link.
+   */
   #receive(received: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const subscribed = this.#subscriptions.destinationOf(received.subscription);
     // The bridge has ended the subscription while this message was on its way. The remote broker takes the message
@@ -350,7 +399,8 @@ export class Bridge<M extends BridgedMessage> {
     const { destination } = message;
     if (isTopicDemand(destination)) {
       // If the topic's subscribers have left while the message waited in the bridge, the message is addressed to this
-      // broker, which delivers it to nobody.
+      // broker, which delivers it to nobody. `address` gives the message a number for each target, by which the
+      // target recognizes a repetition.
       const targets = this.#targetsOf(delivery);
       const address = this.#topicNumbers.address(
         this.#options.peer,
@@ -370,7 +420,7 @@ export class Bridge<M extends BridgedMessage> {
     return true;
   }
 
-  /** Updates the announced demand of the remote broker's consumers. */
+  /** Updates the announced demand of the remote broker's consumers. A listed destination always has demand. */
   #updateRemoteDemand(destination: string): void {
     const want = this.#options.listed.includes(destination)
       ? anything
@@ -378,6 +428,7 @@ export class Bridge<M extends BridgedMessage> {
     this.#remoteDemand.setDemand(destination, want);
   }
 
+  /** Handles the link's answers to fetched messages. `refusal` null: the message is stored. */
   #handleOutcomes(outcomes: readonly TransferOutcome<M>[], nowMs: number, out: BridgeAction<M>[]): void {
     const { memory, product } = this.#options;
     for (const outcome of outcomes) {

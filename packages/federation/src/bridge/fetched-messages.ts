@@ -11,6 +11,7 @@ export interface TransferOutcome<M> {
   readonly refusal: TransferRefusal | null;
 }
 
+/** A fetched message that has a number, and no answer from the link yet. `transfer` describes the fields. */
 interface Transfer<M> {
   readonly delivery: RemoteDelivery<M>;
   readonly message: M;
@@ -27,13 +28,19 @@ interface Transfer<M> {
  * Invariant: `#transfers` has exactly the numbers above `#answered`, up to `#last`, so each can be sent again.
  */
 export class FetchedMessages<M> {
+  /**
+   * Names the sender, which is the remote broker, and the time at which the series began. Its `incarnation`, by which a
+   * Lockstep broker shows a loss of data, never changes.
+   */
   #series: SeriesId;
   #isOpen = false;
   /** The link has answered the numbers up to this one. A transfer reports it as `settled`. */
   #answered = 0;
+  /** The highest number that a message has got. */
   #last = 0;
   readonly #transfers = new Map<number, Transfer<M>>();
 
+  /** `peer`: the remote broker's id. `openedMs`: when the link came up, in milliseconds since the epoch. */
   constructor(peer: string, link: string, openedMs: number) {
     this.#series = { broker: peer, link, incarnation: bridgeIncarnation, opened: openedMs };
   }
@@ -43,6 +50,7 @@ export class FetchedMessages<M> {
     return this.#isOpen;
   }
 
+  /** Asks the link to accept the series. The link replies with its progress (`handleSeriesProgress`). */
   begin(out: BridgeAction<M>[]): void {
     out.push({ type: 'toLink', message: { type: 'begin', series: this.#series } });
   }
@@ -60,6 +68,9 @@ export class FetchedMessages<M> {
   /**
    * Handles the link's report of how much of the series is committed. The link sends it in reply to `begin`, and when a
    * transfer was lost. Sends all later transfers again, and returns the results that the report contains.
+   *
+   * The report may name another series. If that is a later one, this series takes a still later time and begins again.
+   * A report of an earlier one is ignored. Neither has results.
    */
   handleSeriesProgress(progress: SeriesProgress, out: BridgeAction<M>[]): readonly TransferOutcome<M>[] {
     const order = compareSeries(progress.id, this.#series);
@@ -105,6 +116,7 @@ export class FetchedMessages<M> {
 /** Memory that a message uses besides its content. */
 const overheadBytes = 200;
 
+/** Estimates the bytes of memory that a message uses while the bridge holds it. */
 export function messageSize({ bytes }: Pick<RemoteDelivery<unknown>, 'bytes'>): number {
   return bytes + overheadBytes;
 }

@@ -39,8 +39,20 @@ interface TooLarge {
  * For example, three messages arrive for a queue that has room for two. `add` puts them into `#waiting`. `transfer`
  * gives two to the link, where they are `inFlight` until `handleReply` lets the caller acknowledge them. The third
  * stays in `#waiting`. The next `transfer` finds the queue `full`, and `nextMs` says when to look again.
+ *
+ * The subscription is one by which a *bridge* fetches messages from another product. A *transfer* gives such a message
+ * to the *link*, which stores it at this broker and replies. A subscription to a pattern has several destinations. Its
+ * *prefetch* is the most unacknowledged messages that the remote broker sends. An *obstacle* tells operators why
+ * messages stay there.
+ *
+ * Invariant: a held message is in `#waiting`, in `#refused` or counted in `inFlight`, and `bytes` counts all three. A
+ * message that is too large is not held in memory, and only counted.
  */
 export class HeldMessages<M extends BridgedMessage> {
+  /**
+   * This broker's limits. `countFree`: how many more messages a queue admits. `refusalOf`: why a message of some size
+   * does not fit; null: it fits. The code `too-large` means that waiting does not help.
+   */
   readonly #store: LocalStore;
   /** The messages that the link has not got yet, in the order of their arrival. */
   #waiting: RemoteDelivery<M>[] = [];
@@ -50,9 +62,12 @@ export class HeldMessages<M extends BridgedMessage> {
   #notBeforeMs = 0;
   /** By destination. */
   readonly #tooLarge = new Map<string, TooLarge>();
-  /** The last message whose destination is unknown. */
+  /**
+   * The obstacle for the last message whose destination is unknown, and until when it is reported. A queue keeps that
+   * message, so its report lasts as long as the subscription.
+   */
   #unknown: { readonly obstacle: BridgeObstacle; readonly untilMs: number } | null = null;
-  /** Destinations without room for their waiting messages. */
+  /** Destinations without room for their waiting messages. Only `transfer` changes it. */
   readonly full: Map<string, FullDestination> = new Map();
   /** Transfers without a reply. */
   inFlight = 0;
@@ -125,6 +140,7 @@ export class HeldMessages<M extends BridgedMessage> {
     }
     this.bytes -= messageSize(delivery);
     if (refusal === null) this.storedInRow++;
+    // A message that is too large is acknowledged only if it is a topic's.
     return refusal === null || !this.#keepTooLarge(delivery, 'the message does not fit into the journal', nowMs);
   }
 
@@ -152,6 +168,7 @@ export class HeldMessages<M extends BridgedMessage> {
     for (const delivery of offered) {
       const { destination } = delivery.message;
       let batch = batches.get(destination);
+      // Only a destination's first message can make it `full`. A later one that does not fit waits for the next call.
       if (batch === undefined) {
         batch = { free: this.#store.countFree(destination), bytes: 0, isEnded: !this.#hasRoom(delivery, nowMs) };
         batches.set(destination, batch);
@@ -165,6 +182,7 @@ export class HeldMessages<M extends BridgedMessage> {
         this.inFlight++;
       }
     }
+    // A destination leaves `full` only when none of its messages waits any more.
     for (const destination of this.full.keys())
       if (batches.get(destination)?.isEnded !== true) this.full.delete(destination);
   }
@@ -178,11 +196,15 @@ export class HeldMessages<M extends BridgedMessage> {
       return true;
     }
     this.storedInRow = 0;
+    // A destination that is already full keeps its two times.
     this.full.set(destination, { sinceMs: nowMs, roomMs: nowMs, ...before, cause: refusal.message, bytes });
     return false;
   }
 
-  /** Counts a message as too large, without keeping it in memory. Returns false for a topic's message. */
+  /**
+   * Counts a message as too large, without keeping it in memory. Returns false for a topic's message. True: the message
+   * must stay unacknowledged.
+   */
   #keepTooLarge({ message: { destination }, isCounted }: RemoteDelivery<M>, cause: string, nowMs: number): boolean {
     const count = (this.#tooLarge.get(destination)?.count ?? 0) + 1;
     this.#tooLarge.set(destination, { cause, count, lastMs: nowMs });

@@ -3,9 +3,16 @@ import { isNamedDestination } from '@lockstep/kernel';
 
 import type { BrokerDemand, DemandAnnouncement } from '@lockstep/core';
 
+/**
+ * The demand for one name or pattern. `pattern.covers` asks whether it matches all that another name or pattern
+ * matches, and `pattern.overlaps` whether the two have any destination in common.
+ */
 interface Wanted {
   readonly pattern: DestinationPattern;
-  /** By broker. */
+  /**
+   * By the broker whose consumers have the demand. `selectors`: a message is wanted if it matches one; null: all are
+   * wanted. `credit`: how many messages the consumers take at a time; null: any number.
+   */
   readonly wants: Map<string, BrokerDemand>;
 }
 
@@ -21,8 +28,12 @@ export class LocalDemandView {
   readonly #wanted = new Map<string, Wanted>();
 
   /**
-   * Applies the link's announcement. A complete one replaces all earlier demand. A route that is not `isTaking`, such
-   * as that of a paused queue, counts as no demand. Ignores temporary destinations, which no other broker can know.
+   * Applies the link's announcement. A complete one replaces all earlier demand. For each broker, `unset` has the
+   * destinations that it does not want any more, and `set` has its new or changed *routes*: a destination with the
+   * demand for it (`want`; null: the demand has ended).
+   *
+   * A route whose credit is 0 (not `isTaking`), such as that of a paused queue, counts as no demand. Ignores temporary
+   * destinations, which no other broker can know.
    */
   applyAnnouncement({ isComplete, brokers }: DemandAnnouncement): void {
     if (isComplete) this.#wanted.clear();
@@ -57,7 +68,8 @@ export class LocalDemandView {
 
   /**
    * The selector for a subscription at an ActiveMQ that serves all demand for the destination. Null: the subscription
-   * gets no selector, because some consumer wants all messages, or ActiveMQ can't evaluate one of the selectors.
+   * gets no selector, because some consumer wants all messages, or ActiveMQ can't evaluate one of the selectors. It is
+   * also null without any demand.
    */
   selectorFor(destination: string): string | null {
     const selectors = new Set<string>();
@@ -80,6 +92,7 @@ export class LocalDemandView {
     return credit;
   }
 
+  /** `want` null removes the broker's demand. Only a named queue or topic, or a pattern of them, gets an entry. */
   #set(destination: string, broker: string, want: BrokerDemand | null): void {
     const known = this.#wanted.get(destination);
     if (want === null) {
@@ -116,6 +129,7 @@ const stompOnlyNames = new Set(['destination', 'timestamp', 'priority', 'persist
 function isActiveMqCompatible(selector: string): boolean {
   // Empties the string literals, whose content does not matter.
   const code = selector.replaceAll(/'(?:[^']|'')*'/g, "''");
+  // Finds a double quote, or any character other than printable ASCII and white space.
   if (/[^\t\n\r -~]|"/.test(code)) return false;
   const names = code.match(/[A-Za-z_$][\w$.]*/g) ?? [];
   return names.every((name) => !name.includes('.') && !stompOnlyNames.has(name));

@@ -4,6 +4,7 @@ import { decodeText, fromActiveMqName, topicOfConsumerAdvisory } from '@lockstep
 import type { BrokerDemand } from '@lockstep/core';
 import type { RecentIds, RemoteDurableSubscriptions } from './bridge-memory.ts';
 
+/** `destinations`: names or patterns, as this broker writes them. `selector` null: it takes all messages. */
 interface RemoteConsumer {
   readonly destinations: readonly string[];
   readonly selector: string | null;
@@ -43,8 +44,12 @@ const kinds = new Map<string, 'queue' | 'topic'>([
  * sends a destination's messages there only while `demandFor` finds a consumer or a durable subscription.
  */
 export class RemoteConsumers {
-  /** The connections of this link, whose own consumers do not count. */
+  /** The ids of this link's own connections. Their consumers fetch messages for this broker, and do not count. */
   readonly #bridgeSessions: Pick<RecentIds, 'has'>;
+  /**
+   * The selectors of the durable subscriptions, by topic and name. A subscription stays there when its consumer leaves,
+   * until ActiveMQ reports that it was deleted. The list outlives this object.
+   */
   readonly #durables: RemoteDurableSubscriptions;
   /** By `consumerKey`. `#byDestination` has the same consumers, and no empty set. */
   readonly #consumers = new Map<string, RemoteConsumer>();
@@ -58,6 +63,13 @@ export class RemoteConsumers {
   /**
    * Returns the destinations whose demand may have changed. Ignores anything that is not a consumer advisory.
    * `advisory`: the topic that it arrived on.
+   *
+   * An advisory reports one of three things, which are checked in this order:
+   *
+   * 1. A durable subscription was deleted. Only the name of the advisory topic says of which topic.
+   * 2. A consumer has gone.
+   * 3. A consumer has come. It is ignored if it is the bridge's own, only browses, is already known, exceeds
+   *    `consumersMax`, or reads something other than a named queue or topic.
    */
   handleAdvisory(advisory: string, body: Uint8Array): readonly string[] {
     const { ConsumerInfo: added, RemoveInfo: removed, RemoveSubscriptionInfo: deleted } = readAdvisory(body);
@@ -77,7 +89,8 @@ export class RemoteConsumers {
     // A browser takes no messages.
     if (kind === undefined || typeof name !== 'string' || added?.browser === true) return [];
     if (before !== undefined || this.#consumers.size >= consumersMax) return [];
-    // Each part of a composite destination may name its own kind.
+    // A composite destination is a list with commas. Each part may name its own kind, as in `topic://a`, and becomes a
+    // name of this broker, such as /topic/a.
     const destinations = name.split(',').map((part) => fromActiveMqName(part, kind));
     const selector = selectorOf(added?.selector);
     const consumer = { destinations, selector };
@@ -102,6 +115,7 @@ export class RemoteConsumers {
     const durables = this.#durables.selectors(destination);
     const selectors = new Set([...consumers.map(({ selector }) => selector), ...durables]);
     if (selectors.size === 0) return null;
+    // Sorted, so that the same selectors always give the same demand.
     const all = [...selectors].filter((selector) => selector !== null).toSorted();
     return { credit: null, durable: durables.length > 0, selectors: selectors.has(null) ? null : all };
   }
@@ -116,6 +130,7 @@ export class RemoteConsumers {
   }
 }
 
+/** Returns an empty advisory for invalid JSON. The fields are not checked, so they may have any type. */
 function readAdvisory(body: Uint8Array): Advisory {
   try {
     const value: unknown = JSON.parse(decodeText(body));

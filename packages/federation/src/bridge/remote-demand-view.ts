@@ -19,6 +19,7 @@ export const bridgeIncarnation = 1;
  * a topic's demand outlasts a route that only disappears.
  */
 export class RemoteDemandView<M> {
+  /** The remote broker's id. */
   readonly #peer: string;
   readonly #openedMs: number;
   readonly #path: readonly string[];
@@ -26,7 +27,9 @@ export class RemoteDemandView<M> {
   readonly #announced = new Map<string, DemandRoute>();
   /** The differences from `#announced` that the next `flush` sends; null: the demand has ended. */
   readonly #changes = new Map<string, BrokerDemand | null>();
+  /** The number of stamps so far. */
   #count = 0;
+  /** Nothing has been announced yet. */
   #isFirst = true;
 
   /** `openedMs`: greater than for every earlier connection. */
@@ -34,11 +37,15 @@ export class RemoteDemandView<M> {
     this.#peer = peer;
     this.#openedMs = openedMs;
     this.#path = [peer];
-    // The general route says that the remote broker can be reached.
+    // The *general route* says that the remote broker can be reached. It has a special name in place of a destination.
     this.#changes.set(presenceDestination, { credit: null, durable: true, selectors: null });
   }
 
-  /** Sets the demand for a destination; null: there is none. */
+  /**
+   * Sets the demand for a destination; null: there is none. A change back to the announced demand cancels the pending
+   * one. In `want`, `credit` null means any number of messages, `selectors` null all messages, and `durable` that the
+   * demand continues while no client is connected.
+   */
   setDemand(destination: string, want: BrokerDemand | null): void {
     const known = this.#announced.get(destination)?.want ?? null;
     const isSame = want === null ? known === null : known !== null && isSameDemand(want, known);
@@ -60,7 +67,7 @@ export class RemoteDemandView<M> {
       else this.#announced.set(destination, route);
       if (want === null && !isTopicDemand(destination)) unset.push(destination);
       else set.push(route);
-      // The remote broker grants no credit, so none is counted.
+      // The remote broker grants no credit, so a queue gets an unlimited one. Topics need none.
       if (want !== null && destination !== presenceDestination && !isTopicDemand(destination))
         limits.push([destination, Infinity]);
     }
@@ -73,6 +80,7 @@ export class RemoteDemandView<M> {
 
   /**
    * Returns a *stamp* above all earlier ones. Of two announcements, the link believes the one with the higher stamp.
+   * Stamps are compared by their parts, from left to right.
    */
   #nextStamp(): DemandRoute['since'] {
     return [bridgeIncarnation, this.#openedMs, ++this.#count];
@@ -90,7 +98,9 @@ const numbersPerMs = 256;
  * number occurs twice, even on different connections.
  */
 export class TopicNumbers {
+  /** The numbers of this connection begin after this one. */
   readonly #first: number;
+  /** By receiving broker: the last number that it was given. */
   readonly #last = new Map<string, number>();
 
   /** `openedMs`: greater than for every earlier connection. */
@@ -100,7 +110,7 @@ export class TopicNumbers {
 
   /**
    * Gives one message the next number for each of the brokers. A receiver drops a number that it has had from that
-   * `origin`.
+   * `origin`. `peer`: the remote broker's id, which `origin` names as the source of the numbers.
    */
   address(peer: string, brokers: readonly string[]): Pick<ForwardedMessage, 'origin' | 'to'> {
     const to = brokers.map((broker): ForwardingTarget => {

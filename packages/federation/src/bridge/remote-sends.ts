@@ -73,13 +73,27 @@ function isOld({ openedMs }: Connection, nowMs: number): boolean {
 /** The messages of one queue or topic that are on their way to the remote broker. */
 class Destination<M> {
   readonly name: string;
+  /**
+   * Decides how the destination goes on after failures:
+   *
+   * - `refuses(bytes)`: a pause forbids messages of that size. `refuses(0)` means that the whole destination pauses.
+   * - `withholds(bytes)`: the link should keep them, because they are refused or have the size of one that has failed.
+   * - `goesAlone`: the message must be the only unconfirmed one.
+   * - `nextMs`: when a pause ends. `isOver`: no pause or precaution is left.
+   */
   readonly failures = new SendFailures();
+  /** The messages that are not sent yet, in the order in which they go. */
   waiting: OutgoingMessage<M>[] = [];
+  /** The sum of `messageSize`, the memory of a message, over `waiting`. */
   waitingBytes = 0;
-  /** Messages that were sent on `connection`, by the receipt id that confirms them. */
+  /**
+   * Messages that were sent on `connection`, by the receipt id that confirms them. A transaction has one entry, under
+   * its own id, which the receipt of its COMMIT confirms.
+   */
   readonly unconfirmed = new Map<string, readonly OutgoingMessage<M>[]>();
   /** The link has taken the unconfirmed messages back, so their receipts go to `confirmed` and cause no outcome. */
   isAbandoned = false;
+  /** Set exactly while `unconfirmed` has entries. */
   connection: Connection | null = null;
   /** The transaction to commit when its last message has a receipt. */
   transaction: string | null = null;
@@ -99,9 +113,7 @@ class Destination<M> {
     this.name = name;
   }
 
-  /**
-   * Whether the link should hand over no more messages for now. `refuses(0)` asks whether the whole destination pauses.
-   */
+  /** Whether the link should hand over no more messages for now. */
   isClosed(nowMs: number): boolean {
     return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.refuses(0, nowMs);
   }
@@ -126,13 +138,22 @@ class Destination<M> {
  * - A connection carries unconfirmed messages of only one destination at a time. So if it ends or blocks, that
  *   destination is the cause, and the others are not affected.
  * - Each numbered message gets exactly one outcome. Until then it is in `waiting` or `unconfirmed`.
+ *
+ * The *link* is the part of this broker that takes messages from their queues for the remote broker. It *hands over*
+ * each with a number, and expects the *outcomes*, accepted or refused, in that order. Methods append the actions for
+ * their caller to `out`.
  */
 export class RemoteSends<M extends BridgedMessage> {
   readonly #options: RemoteSendsOptions;
+  /**
+   * Collects the outcomes (`accept`, `refuse`). Its `flush` gives the link those that follow without a gap.
+   * `isWindowBlocked` says that a missing outcome holds up later ones, or keeps the link from handing over more.
+   */
   readonly #replies: SentMessages<M>;
   readonly #destinations = new Map<string, Destination<M>>();
   /** Destinations with waiting or unconfirmed messages, in the order in which they get a connection. */
   readonly #active = new Set<Destination<M>>();
+  /** The destination that uses each connection. `#idle` has the connections that none uses. */
   readonly #byConnection = new Map<number, Destination<M>>();
   #idle: Connection[] = [];
   /** The size of the largest message that has had a receipt. */
@@ -185,6 +206,10 @@ export class RemoteSends<M extends BridgedMessage> {
     );
   }
 
+  /**
+   * Takes a message from the link. A numbered one is accepted at once if the remote broker has confirmed it before, or
+   * else refused at once if its destination is abandoned or pauses for it. Any other message waits for `flush`.
+   */
   add(outgoing: OutgoingMessage<M>, nowMs: number): void {
     const name = outgoing.message.destination;
     let destination = this.#destinations.get(name);
@@ -218,6 +243,10 @@ export class RemoteSends<M extends BridgedMessage> {
         if (number === null) this.#options.store.countDropped(message, 'link-down');
   }
 
+  /**
+   * The receipt of a transaction's last SEND only causes the COMMIT. Any other receipt confirms its entry of
+   * `unconfirmed`. After the last one, the destination gives up its connection.
+   */
   handleReceipt(connection: number, receipt: string, nowMs: number, out: BridgeAction<M>[]): void {
     const destination = this.#byConnection.get(connection);
     if (destination === undefined) return;
@@ -255,6 +284,7 @@ export class RemoteSends<M extends BridgedMessage> {
     const destination = this.#byConnection.get(connection);
     if (destination === undefined) return;
     const { failures, isAbandoned } = destination;
+    // The link has already taken back the numbered messages of an abandoned destination.
     const sent = [...destination.unconfirmed.values()].flat().filter(({ number }) => !isAbandoned || number === null);
     this.#release(destination);
     destination.setWaiting([...sent, ...destination.waiting]);
@@ -278,9 +308,20 @@ export class RemoteSends<M extends BridgedMessage> {
     this.#reviewMs = Math.min(this.#reviewMs, failures.nextMs(nowMs));
   }
 
-  /** Sends what may be sent, and replies to the link. */
+  /**
+   * Sends what may be sent, and replies to the link.
+   *
+   * For each active destination, the first case that applies decides:
+   *
+   * 1. It has no messages: it leaves `#active`.
+   * 2. It is stalled in a transaction: the transaction is rolled back.
+   * 3. It is stalled otherwise: it is abandoned if it holds up others.
+   * 4. It sends, unless it pauses, or must free its connection for another destination.
+   */
   flush(nowMs: number, out: BridgeAction<M>[]): void {
     if (nowMs >= this.#reviewMs) this.#review(nowMs, out);
+    // The outcomes go out before the loop, so that `#abandon` sees only those that are held up, and again after it for
+    // the messages that `#abandon` has refused.
     this.#replies.flush(out);
     const wasContended = this.#isContended;
     this.#isContended = false;
@@ -332,7 +373,7 @@ export class RemoteSends<M extends BridgedMessage> {
   /**
    * Gives up a stalled transaction, and makes the next ones smaller. An open transaction counts against ActiveMQ's
    * memory limit for the queue, so it may be waiting for memory that it holds itself. COMMIT has not been sent, so
-   * ending the connection duplicates nothing.
+   * ending the connection duplicates nothing. The messages return to `waiting` in `handleClosed`.
    */
   #rollBack(destination: Destination<M>, out: BridgeAction<M>[]): void {
     const { length } = destination.unconfirmed.get(destination.transaction!)!;
@@ -380,6 +421,7 @@ export class RemoteSends<M extends BridgedMessage> {
     return connection;
   }
 
+  /** Gives the destination an idle connection, or else a new one. Null: too many are sending, so it must wait. */
   #acquire(destination: Destination<M>, nowMs: number): Connection | null {
     assert(destination.connection === null, 'a destination has one connection at a time');
     let connection = this.#idle.pop();
@@ -396,6 +438,7 @@ export class RemoteSends<M extends BridgedMessage> {
     return connection;
   }
 
+  /** Sends as many waiting messages as are allowed, if the destination has a connection or gets one. */
   #send(destination: Destination<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const count = this.#countSendable(destination, nowMs);
     if (count === 0 || (destination.connection === null && this.#isContended)) return;
@@ -424,7 +467,15 @@ export class RemoteSends<M extends BridgedMessage> {
     }
   }
 
-  /** How many of the waiting messages may be sent now. */
+  /**
+   * How many of the waiting messages may be sent now.
+   *
+   * - None while a transaction, a message that goes alone or an abandoned one lacks its receipt. With `transacts`, any
+   *   unconfirmed message counts as a transaction.
+   * - Otherwise as many as the destination's window and the limits of a transaction allow.
+   * - The count stops before a message that must go alone. That message goes when it is first and nothing is
+   *   unconfirmed.
+   */
   #countSendable(destination: Destination<M>, nowMs: number): number {
     const { unconfirmed, waiting, window } = destination;
     const { transacts } = this.#options;

@@ -33,6 +33,7 @@ const sharedFullMs = 2000;
  * without waiting for room.
  */
 const growth = { factor: 10, rounds: 100 };
+/** The limit of `#groups`. */
 const sharedConnectionsMax = 32;
 /** ActiveMQ keeps the unacknowledged messages of ended subscriptions in memory until their connection ends. */
 const returnedBytesMax = 64 * mebibyte;
@@ -46,9 +47,24 @@ interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
   /** What the caller wanted when the subscription began. Its actual selector and prefetch may differ. */
   readonly wanted: WantedSubscription;
   readonly connection: number;
+  /**
+   * The messages that are received and not acknowledged.
+   *
+   * - `bytes`: their memory. `inFlight`: how many are transfers without a reply.
+   * - `full`: the queues that lack room for them, each with the size of its first message, and since when.
+   * - `storedInRow`: how many were stored since one had to wait for room.
+   * - `tooLargeCount`: how many queue messages are too large for this broker. Each keeps a place in the prefetch.
+   * - `countedCause`: why one of those is too large, if the remote broker counts its deliveries and might drop it; else
+   *   null.
+   */
   readonly held: HeldMessages<M>;
-  /** Only for a subscription to a queue pattern at an ActiveMQ; else null. */
+  /**
+   * Only for a subscription to a queue pattern at an ActiveMQ; else null. It finds the messages that must be left to
+   * the next subscription (see `defers`). `needsRenewal`: that subscription could take them now. `deferredBytesMax`:
+   * the size of the largest one.
+   */
   readonly copies: QueueCopies | null;
+  /** Totals since the subscription began, from which `fittingCount` takes the average size. */
   readonly received: { messages: number; bytes: number };
   /**
    * `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. `closed`:
@@ -63,6 +79,10 @@ export interface RemoteSubscriptionsOptions<M> {
    * harms them. Other brokers take them back only when the connection ends.
    */
   readonly returnsOnUnsubscribe: boolean;
+  /**
+   * This broker's limits. `countFree`: how many more messages a queue admits. `refusalOf`: why a message of some size
+   * does not fit; null: it fits.
+   */
   readonly store: LocalStore;
   readonly memory: BridgeMemory;
   /** Returns a number that no connection has had. */
@@ -80,9 +100,9 @@ export interface RemoteSubscriptionsOptions<M> {
  * Fetches messages from another product for a link. The caller says what to subscribe to (`setWanted`), passes in each
  * MESSAGE (`receive`) and the link's answer to it (`handleReply`), and calls `flush`, which returns the frames to send.
  *
- * Each subscription has its own connection, so the end or the blocking of a connection
- * affects only one destination. The exception is the subscriptions at an ActiveMQ that follow the demand at this
- * broker: there can be thousands of them, so they share connections.
+ * Each subscription has its own connection, so the end or the blocking of a connection affects only one destination.
+ * The exception is the subscriptions at an ActiveMQ for the consumers at this broker: there can be thousands of them,
+ * so they share connections.
  *
  * When a subscription ends, the remote broker counts a delivery for each unacknowledged message, and it may limit the
  * number of deliveries. So the bridge subscribes to a queue only while the queue of that name here has room, and its
@@ -103,6 +123,7 @@ export interface RemoteSubscriptionsOptions<M> {
  */
 export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #options: RemoteSubscriptionsOptions<M>;
+  /** All subscriptions, in any state. `#byDestination` has the same ones. */
   readonly #byId = new Map<string, Subscription<M>>();
   readonly #byDestination = new Map<string, Subscription<M>>();
   /** Subscriptions that hold messages or are ending. */
@@ -124,7 +145,12 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #returnedBytes = new Map<number, number>();
   /** The connections that the bridge has stopped reading, because they hold too many bytes. */
   #unread = new Set<number>();
+  /**
+   * The destinations whose subscriptions have failed. Each pauses for a time that doubles with each failure. Its
+   * `review` forgets old failures, and returns when it is due again.
+   */
   readonly #failed = new FailedSubscriptions();
+  /** By destination: the last error. Each destination in `#failed` has an entry. */
   readonly #failureReasons = new Map<string, string>();
   #wanted: ReadonlyMap<string, WantedSubscription> = new Map();
   /** The subscriptions may differ from `#wanted`, so the next `flush` compares them. */
@@ -191,6 +217,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#busy.add(subscription);
     const { held, copies } = subscription;
     const { tooLargeCount } = held;
+    // `add` rejects only a topic's message that is too large. A topic would not keep it for later.
     if (!held.add(delivery, nowMs)) this.acknowledge(delivery, out);
     if (held.tooLargeCount > tooLargeCount) copies?.noteTooLarge(delivery);
   }
@@ -229,6 +256,11 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#end(subscription, nowMs);
   }
 
+  /**
+   * Ends the connection's subscriptions. An open one counts as failed, unless the fault is `address`: the remote broker
+   * only wants another address for the destination, so the next subscription need not wait. The fault `unreadable`
+   * means that a frame could not be parsed.
+   */
   handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#forget(connection);
     this.#unread.delete(connection);
@@ -270,7 +302,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#isStale = true;
   }
 
-  /** Ends a subscription that has left copies of a message for its successor (`QueueCopies`). */
+  /**
+   * Ends a subscription that has left copies of a message for its successor (`QueueCopies`). ActiveMQ may have sent a
+   * whole prefetch of them. If that retires the connection, all its subscriptions end.
+   */
   #renewForCopies(subscription: Subscription<M>, nowMs: number): void {
     const { connection, copies, prefetch, state } = subscription;
     if (state !== 'open' || copies?.needsRenewal !== true) return;
@@ -298,7 +333,16 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return [...this.#byId.values()].filter((subscription) => subscription.connection === connection);
   }
 
-  /** Gives the link the messages of an open subscription, or takes an ending one a step further. */
+  /**
+   * Gives the link the messages of an open subscription, or takes an ending one a step further.
+   *
+   * A subscription that is not open stays until its transfers have their replies. Its state then decides:
+   *
+   * - `ending`, at an ActiveMQ whose connection is not retired: it is unsubscribed and removed.
+   * - `ending` otherwise: it becomes `closing`. The last such subscription of a connection closes that connection.
+   * - `closing`: it waits until `handleClosed` makes it `closed`.
+   * - `closed`: it is removed, so that the destination can get a new subscription.
+   */
   #advance(subscription: Subscription<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { id, connection, held } = subscription;
     const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
@@ -307,6 +351,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       // connection. To end this soon, the held messages go to the link without waiting for credit. So does a message
       // whose deliveries the remote broker counts (`isCounted`).
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
+      // Only a topic pattern at an ActiveMQ has no ACKs. It can overlap with another pattern.
       if (!subscription.acknowledges) held.discard(isDuplicate);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
       if (this.#needsRenewal(subscription, nowMs)) this.#end(subscription, nowMs);
@@ -417,6 +462,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return [...(selector === null ? [] : [`(${selector})`]), ...terms].join(' AND ');
   }
 
+  /**
+   * Subscribes to each wanted destination that has no subscription, does not pause, is not stopped, and has room for a
+   * message of at least one byte. Then closes the connections that no subscription uses.
+   */
   #subscribeAll(nowMs: number, out: BridgeAction<M>[]): void {
     const { memory, store } = this.#options;
     this.#isStale = false;
@@ -444,8 +493,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     // other copies would keep their places in the prefetch for ever.
     const acknowledges = !isPattern || !isTopicDemand(destination);
     const copies = isPattern && acknowledges ? new QueueCopies(this.#tooLargeCopies) : null;
-    // Queues, topics and the patterns of each use separate connections. A topic pattern can fill its connection, and the
-    // renewals of a queue pattern can retire its connection. A queue's message that ActiveMQ cannot convert ends its
+    // Queues, topics and the patterns of each use separate connections. A topic pattern can fill its connection, and
+    // the renewals of a queue pattern can retire its connection. A queue's message that ActiveMQ can't convert ends its
     // connection, on which topics would miss messages. A queue pattern keeps its connection when it is renewed, so that
     // its messages keep their order.
     const group = (copies === null ? this.#count : [...this.#wanted.keys()].indexOf(destination)) % this.#groups;
@@ -453,6 +502,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const key = wanted.isShared ? `${kind} ${group}` : destination;
     const connection = this.#connections.get(key) ?? nextConnection();
     let { prefetch } = wanted;
+    // Further deliveries do no harm at an ActiveMQ, so only other brokers get a prefetch that is limited to the room.
     if (returnsOnUnsubscribe) this.#connections.set(key, connection);
     else {
       const room = Math.min(memory.prefetch.get(destination) ?? Infinity, store.countFree(destination));

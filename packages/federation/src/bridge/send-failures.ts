@@ -17,6 +17,7 @@ const cautionMs = 60_000;
  */
 const failuresBeforeProbe = 3;
 
+/** `id` stays the same for each attempt to send the message. */
 export interface FailedMessage {
   readonly id: string;
   readonly bytes: number;
@@ -28,15 +29,16 @@ export type FailureResponse =
   | { readonly type: 'pause' }
   /** This message returns to its queue, and the others pass. */
   | { readonly type: 'withhold' }
-  /** Sends the message at that index of the waiting ones first, to learn whether the destination accepts any. */
+  /** Sends the message at that index of the waiting ones first. The failed message has the index 0. */
   | { readonly type: 'probe'; readonly index: number };
 
 /**
  * Finds out why the remote broker does not accept a message of one destination. The remote broker's errors do not show
  * the cause: RabbitMQ ends the connection without an ERROR, both for a full queue and for a frame that is too large.
  *
- * If the destination is at fault, all its messages must *pause*, and keep their order. If one message is at fault, it is
- * *withheld*, and the others pass. A *probe* tells the two cases apart. For example, A is small, and B waits behind it:
+ * If the destination is at fault, all its messages must *pause*, and keep their order. If one message is at fault, it
+ * is *withheld*, and the others pass. A *probe* tells the two cases apart. For example, A is small, and B waits behind
+ * it:
  *
  *   sent   result     response
  *   A      fails      The destination pauses for 1 s.
@@ -44,10 +46,16 @@ export type FailureResponse =
  *   A      fails      A becomes the *suspect*, and B goes first as a probe.
  *   B      accepted   The destination works. Had B failed too, the destination would have paused again.
  *   A      fails      A is a *culprit*, and is withheld.
+ *
+ * The *link* takes messages from their queues at this broker and hands them to the *bridge*, which sends them to the
+ * remote broker. The bridge asks `refuses` and `goesAlone` before it sends, and `withholds` on behalf of the link.
  */
 export class SendFailures {
-  /** The pauses of the whole destination since the last accepted message. */
-  #count = 0;
+  /**
+   * The pauses of the whole destination since the last accepted message. Each doubles the next pause. Above 0, the
+   * destination is reported as refused.
+   */
+  #pausesInRow = 0;
   /** The reason for the last pause of the whole destination, and the end of that pause. */
   #reason = '';
   #pausedUntilMs = 0;
@@ -94,23 +102,28 @@ export class SendFailures {
     return nowMs < this.#withheld.untilMs && [...this.#culprits.values()].includes(bytes);
   }
 
+  /** What operators are told. A failure of the whole destination hides those of single messages. */
   obstacles(destination: string, nowMs: number): readonly BridgeObstacle[] {
-    if (this.#count > 0 && nowMs < this.#pausedUntilMs + staleMs)
+    if (this.#pausesInRow > 0 && nowMs < this.#pausedUntilMs + staleMs)
       return [{ destination, kind: 'refused', cause: this.#reason }];
     const { untilMs, cause } = this.#withheld;
     const isAnyWithheld = this.#culprits.size > 0 || this.#tooLargeBytes < Infinity;
     return isAnyWithheld && nowMs < untilMs + staleMs ? [{ destination, kind: 'message-refused', cause }] : [];
   }
 
+  /**
+   * The remote broker has confirmed the message. That clears the message of suspicion, or else shows that the
+   * destination works while the suspect fails. A running pause does not end early.
+   */
   handleAccepted({ id, bytes }: FailedMessage): void {
-    this.#count = 0;
+    this.#pausesInRow = 0;
     this.#culprits.delete(id);
     if (bytes >= this.#tooLargeBytes) this.#tooLargeBytes = Infinity;
     if (this.#suspect?.id === id) this.#suspect = null;
     else if (this.#suspect !== null) this.#suspect.isProven = true;
   }
 
-  /** One of several messages has ended the connection. */
+  /** Makes messages go one at a time for `cautionMs`. Call it if one of several messages has ended the connection. */
   beCautious(nowMs: number): void {
     this.#cautiousUntilMs = nowMs + cautionMs;
   }
@@ -119,7 +132,7 @@ export class SendFailures {
   pause(reason: string, nowMs: number): FailureResponse {
     this.#suspect = null;
     this.#reason = reason;
-    this.#pausedUntilMs = nowMs + Math.min(pauseMs * 2 ** this.#count++, destinationPauseMsMax);
+    this.#pausedUntilMs = nowMs + Math.min(pauseMs * 2 ** this.#pausesInRow++, destinationPauseMsMax);
     // A large message that failed earlier counts as too large, and smaller ones overtake it. But the real cause may
     // have been this failure of the whole destination, so the size limit is forgotten.
     this.#tooLargeBytes = Infinity;
@@ -130,6 +143,13 @@ export class SendFailures {
   /**
    * The connection has ended while only this message had no receipt. `isLarge`: its size is the likely cause. `others`:
    * the number of messages that wait behind it.
+   *
+   * The first case that applies decides:
+   *
+   * 1. The message is large: it is withheld, and so are all messages of at least its size.
+   * 2. It is a culprit, or the suspect whose probe was accepted: it is withheld as a culprit.
+   * 3. No probe is running, the destination has failed often enough, and others wait: the message becomes the suspect.
+   * 4. Otherwise the destination pauses. That includes the failure of a probe.
    */
   handleFailed(
     { id, bytes }: FailedMessage,
@@ -139,12 +159,14 @@ export class SendFailures {
     nowMs: number,
   ): FailureResponse {
     const suspect = this.#suspect;
+    // The failures that have caused a pause, and this one. A probe begins without a pause, and adds none.
+    const failures = this.#pausesInRow + 1;
     if (isLarge) this.#tooLargeBytes = Math.min(this.#tooLargeBytes, bytes);
     else if (this.#culprits.has(id) || (suspect?.id === id && suspect.isProven)) this.#culprits.set(id, bytes);
-    else if (suspect === null && others > 0 && this.#count + 1 >= failuresBeforeProbe) {
+    else if (suspect === null && others > 0 && failures >= failuresBeforeProbe) {
       this.#suspect = { id, isProven: false };
       // Each probe tries a different message, because the next one in line may fail for the same reason as the suspect.
-      return { type: 'probe', index: 1 + ((this.#count + 1 - failuresBeforeProbe) % others) };
+      return { type: 'probe', index: 1 + ((failures - failuresBeforeProbe) % others) };
     } else return this.pause(reason, nowMs);
     // The message itself is at fault. Its pause doubles, unless it fails within a pause that is still running.
     this.#suspect = null;

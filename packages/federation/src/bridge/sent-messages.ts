@@ -23,14 +23,18 @@ const skipped = '';
  * Invariant: each number that the link has handed over gets one outcome, and is answered once.
  */
 export class SentMessages<M> {
+  /** Null until the link's first `begin`. Nothing is answered before that. */
   #series: SeriesId | null = null;
   /** The link has replies up to this number. */
   #answered = 0;
-  /** Sizes of the messages after `#answered`, in order. */
+  /**
+   * Sizes in bytes of the messages after `#answered`, in order: index 0 belongs to the number `#answered + 1`. A
+   * skipped number has the size 0.
+   */
   #sizes: number[] = [];
   /**
-   * Replies beyond `#answered`, by number: the id of a message that the remote broker has accepted, `skipped`, or null
-   * for a refusal.
+   * The *outcomes* that the link has not got yet, by number: the id of a message that the remote broker has accepted,
+   * `skipped`, or null for a refusal. The link gets a skipped number as an accepted one.
    */
   readonly #outcomes = new Map<number, string | null>();
 
@@ -48,7 +52,10 @@ export class SentMessages<M> {
     return this.#sizes.reduce((sum, bytes) => sum + bytes, 0) >= bridgeWindowBytes;
   }
 
-  /** Continues the series after `settled`, the last number whose answer this broker has committed to its log. */
+  /**
+   * Continues the series after `settled`, the last number whose answer this broker has committed to its log. Forgets
+   * all messages and outcomes. The reply `progress` tells the link to hand over the numbers after `received`.
+   */
   begin(series: SeriesId, settled: number, out: BridgeAction<M>[]): void {
     this.#series = series;
     this.#answered = settled;
@@ -60,6 +67,7 @@ export class SentMessages<M> {
 
   /**
    * Ends the series, so that messages without a receipt are taken back. The remote broker may have them nevertheless.
+   * The reply claims no number as `received`, so the link takes back all that have no answer.
    */
   end(series: SeriesId, out: BridgeAction<M>[]): void {
     const progress = { id: series, received: 0, ended: true, refused: [] };
@@ -67,8 +75,9 @@ export class SentMessages<M> {
   }
 
   /**
-   * Notes a message that the link has handed over. Numbers before it may be missing. After a reconnect, a settlement
-   * from the previous connection can be committed later than `begin`, and the link then skips the settled numbers.
+   * Notes a message that the link has handed over. Numbers must rise, but some may be missing. After a reconnect, this
+   * broker's log can commit an answer of the previous connection later than `begin`, and the link then skips the
+   * answered numbers.
    */
   add(number: number, bytes: number): void {
     while (this.#answered + this.#sizes.length + 1 < number) {
@@ -78,6 +87,10 @@ export class SentMessages<M> {
     this.#sizes.push(bytes);
   }
 
+  /**
+   * The remote broker has confirmed the message. `id` identifies it even if the link hands it over again with another
+   * number.
+   */
   accept(number: number, id: string): void {
     this.#outcomes.set(number, id);
   }
@@ -102,6 +115,7 @@ export class SentMessages<M> {
     for (let next = this.#outcomes.get(upTo + 1); next !== undefined; next = this.#outcomes.get(upTo + 1)) {
       upTo++;
       this.#outcomes.delete(upTo);
+      // The reason `destination` makes the link try the message again later.
       if (next === null) refused.push({ number: upTo, reason: 'destination' });
     }
     if (this.#series === null || upTo === this.#answered) return;

@@ -9,6 +9,22 @@
  *
  * `writeControl` writes most fields as they are, but a reader returns only the fields that it names. A new field must
  * therefore be added to its reader, and must be optional there, because released brokers do not send it.
+ *
+ * The messages are:
+ *
+ * - `hello`: the first message of each side. It says whether that side `sends` and `takes` messages. `networkTtl` is
+ *   the most hops from which it accepts demand. The connecting side adds the `filter` and limits for messages that come
+ *   to it.
+ * - `demand`: which destinations the consumers of the receiver, and of the brokers behind it, want.
+ * - `grant` and `closeCredit`: the receiver raises or forgets the *credit*, the number of queue messages that it
+ *   allows. It is counted for a queue or pattern, the *credit key*.
+ * - `begin` and `end`: the sender continues or gives up a *series*, the consecutive numbers of its messages. The
+ *   replies are `progress` and `ended`.
+ * - `taken`: the receiver has stored all numbers `upTo` one, except the `refused` ones.
+ * - `locate` and `located`: the sender asks which id the message with some number has at the receiver.
+ *
+ * A broker's *incarnation* is a number that rises when it loses data. `laterIncarnation` tells the receiver that the
+ * sender knows a higher one than its hello states.
  */
 import type {
   BrokerAnnouncement,
@@ -92,13 +108,24 @@ function readFilter(value: unknown): LinkFilterOptions {
   return { include: readArray(include, readString), exclude: readArray(exclude, readString) };
 }
 
-/** Reads one link of another broker. */
+/**
+ * Reads one link of another broker: to which broker it leads, which destinations may use it, and the most hops that a
+ * message may travel from there.
+ */
 function readExit(value: unknown): LinkExit {
   const { peer, filter, ttl } = readObject(value);
   return { peer: readString(peer), filter: readFilter(filter), ttl: readNatural(ttl) };
 }
 
-/** Reads a broker's demand for one destination; null: the demand has ended. */
+/**
+ * Reads a broker's demand for one destination; null: the demand has ended.
+ *
+ * - `credit`: how many messages its consumers take; null: any number. Unlike a `grant`, it allows nothing.
+ * - `durable`: the demand continues while no client is connected. `selectors` null: all messages are wanted.
+ * - `except`: the queues that a pattern leaves out. `collects`: the queue gets its own copies of topics' messages.
+ * - `filters`, `links` and `founded` describe the broker itself: the filters on the way to it, its own links, and its
+ *   first incarnation.
+ */
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
   const { credit, durable, selectors, except, filters, links, exclusive, collects, founded } = readObject(value);
@@ -122,6 +149,7 @@ function readClaim(value: unknown): ExclusiveClaim {
   return { priority: priority as number, sinceMs: readNatural(sinceMs) };
 }
 
+/** Reads the claims that a broker's exclusive consumers had when the link last broke. */
 function readFormerClaims(value: unknown): FormerClaims {
   const { broker, queues } = readObject(value);
   const readQueue = (one: unknown): FormerClaims['queues'][number] => {
@@ -131,7 +159,10 @@ function readFormerClaims(value: unknown): FormerClaims {
   return { broker: readString(broker), queues: readArray(queues, readQueue) };
 }
 
-/** Reads one group that `groupRoutes` has written. */
+/**
+ * Reads one group that `groupRoutes` has written. A path has at least the broker with the demand. `since` is a *stamp*
+ * of three numbers, and the later of two stamps wins.
+ */
 function readRoutes(value: unknown): readonly DemandRoute[] {
   const { path: pathValue, wants } = readObject(value);
   const path = readArray(pathValue, readString);
@@ -148,6 +179,10 @@ function readRoutes(value: unknown): readonly DemandRoute[] {
   });
 }
 
+/**
+ * `isComplete`: the announcement replaces all earlier ones. `isLastPart`: it completes a first announcement that was
+ * sent in parts. `unset`: the destinations whose routes are removed.
+ */
 function readAnnouncement(value: unknown): DemandAnnouncement {
   const { whole, isLastPart, brokers } = readObject(value);
   return {
@@ -164,7 +199,10 @@ function readAnnouncement(value: unknown): DemandAnnouncement {
   };
 }
 
-/** Reads the id of a *series*: the consecutive numbers of the messages that one sender transfers over a link. */
+/**
+ * Reads the id of a *series*: the consecutive numbers of the messages that one sender transfers over a link. `broker`
+ * is the sender, and `opened` the position in its log at which the series began.
+ */
 function readSeries(value: unknown): SeriesId {
   const { broker, link, incarnation, opened } = readObject(value);
   return {
@@ -175,6 +213,10 @@ function readSeries(value: unknown): SeriesId {
   };
 }
 
+/**
+ * The reasons: the destination is `gone` for good, this one `message` is unacceptable, or the `destination` accepts
+ * nothing at present.
+ */
 function readRefused(value: unknown): readonly RefusedNumber[] {
   return readArray(value, (one) => {
     const { number, reason } = readObject(one);
@@ -189,6 +231,7 @@ function readSharedRefusal(value: unknown): SharedRefusal {
   return { topics: readArray(topics, readString), numbers: readArray(numbers, readNatural) };
 }
 
+/** All numbers up to `received` are stored or refused. `ended`: the receiver accepts no further number. */
 function readProgress(value: unknown): SeriesProgress {
   const { id, received, ended, refused } = readObject(value);
   return {

@@ -47,13 +47,16 @@ export interface LinkConnectionEvents {
    */
   more(isLarge: boolean): void;
   message(message: LinkMessage<ForwardedMessage>): void;
-  /** If present, the first frame comes from the slave that relays the connection, and names its virtual host. */
+  /**
+   * If present, the connection comes through a *slave*, a node of this broker that passes it on to the master. The
+   * slave's first frame names the link's virtual host, and this function gets that name.
+   */
   readonly relayed?: ((host: string) => void) | undefined;
   /**
-   * The last call, made once, and not after `close`. `refused`: the number of the transfer that the remote broker could
-   * not read.
+   * The last call, made once, and not after the owner's `close`. `refusedThere`: the number of this broker's transfer
+   * that the remote broker could not read; null: it has named none.
    */
-  lost(reason: string, refused: number | null): void;
+  lost(reason: string, refusedThere: number | null): void;
 }
 
 /**
@@ -70,6 +73,7 @@ export interface LinkConnectionEvents {
  */
 export class LinkConnection {
   readonly #connection: Connection;
+  /** The command of the frames that this side writes: SEND if it has connected, else MESSAGE. */
   readonly #command: LinkCommandName;
   readonly #events: LinkConnectionEvents;
   readonly #demandBytesMax: number;
@@ -79,7 +83,7 @@ export class LinkConnection {
   #isOver = false;
   /** The first frame of a relayed connection has arrived: see `LinkConnectionEvents.relayed`. */
   #hasHost = false;
-  /** Frames wait for `pull`. */
+  /** Frames wait for the owner's `pull`. Meanwhile the connection is paused, and its silence does not count. */
   #isWaiting = false;
   /** The large control frame with which the next `pull` begins. */
   #largeFrame: Frame | null = null;
@@ -95,11 +99,13 @@ export class LinkConnection {
     this.#command = command;
     this.#events = events;
     this.#demandBytesMax = demandBytesMax;
+    // On a WebSocket, a frame ends with NUL alone. On a stream, a line feed follows.
     this.#writer = new FrameWriter({ frameEnd: connection.writeMessage === undefined ? 'nul-lf' : 'nul' });
     this.#writer.version = '1.2';
     this.#parser.version = '1.2';
     connection.start({
       data: (chunk) => this.#receive(chunk),
+      // A part of a long WebSocket message has arrived.
       receiving: () => this.#beats?.noteReceived(),
       drain() {},
       end: () => this.#handleEnd('the remote broker closed the connection'),
@@ -139,14 +145,14 @@ export class LinkConnection {
   }
 
   /**
-   * Sends an ERROR with the reason, and ends the connection. No events follow. `refused`: the number of a transfer that
-   * could not be read. The ERROR carries it as `receipt-id`.
+   * Sends an ERROR with the reason, and ends the connection. No events follow. `refusedHere`: the number of the remote
+   * broker's transfer that this broker could not read. The ERROR carries it as `receipt-id`.
    */
-  close(reason: string, refused: number | null = null): void {
+  close(reason: string, refusedHere: number | null = null): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#beats?.stop();
-    const receiptId = refused === null ? undefined : String(refused);
+    const receiptId = refusedHere === null ? undefined : String(refusedHere);
     writeError(this.#writer, { code: 'link-closed', message: reason, body: reason, receiptId });
     this.#writeOut();
     this.#connection.end();
@@ -173,7 +179,11 @@ export class LinkConnection {
     if (!this.#isWaiting) this.pull();
   }
 
-  /** See `LinkConnectionEvents.more`. */
+  /**
+   * Handles the frames that have arrived, until no complete one is left or the connection is over. It stops earlier and
+   * calls `more` after `framesPerTurnMax`, and before a large control frame. The next call begins with that frame, and
+   * does not stop for it again.
+   */
   pull(): void {
     if (this.#isWaiting) {
       this.#connection.resume();
@@ -206,6 +216,10 @@ export class LinkConnection {
     this.#events.more(largeFrame !== null);
   }
 
+  /**
+   * The cases, in order: the slave's first frame, an ERROR, a control frame that would take too much memory, and a
+   * message of the link. Any other frame ends the connection.
+   */
   #handleFrame(frame: Frame, isControl: boolean): void {
     if (this.#events.relayed !== undefined && !this.#hasHost) {
       this.#hasHost = true;
@@ -222,10 +236,10 @@ export class LinkConnection {
   }
 
   #handleError(frame: Frame): void {
-    const refused = Number(frame.header('receipt-id') ?? NaN);
+    const refusedThere = Number(frame.header('receipt-id') ?? NaN);
     const text = frame.header('message');
     const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
-    this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
+    this.#abort(reason, Number.isSafeInteger(refusedThere) ? refusedThere : null);
   }
 
   /** The frames that still wait are dropped with the connection, but an ERROR among them gives the better reason. */
@@ -246,17 +260,22 @@ export class LinkConnection {
     }
   }
 
-  #refuse(reason: string, refused: number | null): void {
-    this.close(reason, refused);
+  /**
+   * Ends the connection because of what the remote broker has sent, and tells both that broker and the owner. `lost`
+   * gets no number, because `refusedHere` is not one of this broker's numbers.
+   */
+  #refuse(reason: string, refusedHere: number | null): void {
+    this.close(reason, refusedHere);
     this.#events.lost(reason, null);
   }
 
-  #abort(reason: string, refused: number | null): void {
+  /** Ends the connection at once, and tells only the owner. */
+  #abort(reason: string, refusedThere: number | null): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#beats?.stop();
     this.#parser.close();
     this.#connection.destroy();
-    this.#events.lost(reason, refused);
+    this.#events.lost(reason, refusedThere);
   }
 }

@@ -15,8 +15,8 @@
  *
  * The other headers of the link:
  *
- * - `lockstep-retry`: the message is the oldest that was refused of its destination, so the receiver accepts these
- *   again.
+ * - `lockstep-retry`: after a refusal, the receiver also refuses the later messages of that destination, to keep their
+ *   order. This header marks the oldest refused one, from which on the receiver accepts them again.
  * - `lockstep-to` and `lockstep-origin`: the brokers that must get a topic's message, each with a number by which it
  *   recognizes a repetition, and the broker that has assigned these numbers.
  * - `lockstep-envelope`: a byte that says, among other things, by which version of STOMP the client's headers are
@@ -24,6 +24,14 @@
  * - `lockstep-attributes`: what the first broker has parsed from these headers, such as the expiry time, in
  *   hexadecimal.
  * - `lockstep-home`: the broker and queue from which a dead letter comes, if only that broker has such a queue.
+ * - `lockstep-home-topic`: the topic to which that dead letter was sent, if any.
+ * - `lockstep-timestamp`: when the first broker accepted the message, in milliseconds since the epoch.
+ * - `lockstep-deliveries` and `lockstep-redelivered`: how many deliveries earlier brokers have counted, and whether a
+ *   consumer may have had the message even without one.
+ *
+ * A *transfer* is a frame with a client's message, the *carried* one. Its `headerBlock` has the client's header lines
+ * as bytes. *Credit* is the number of queue messages that the receiver allows. The *incarnation* rises when the sender
+ * loses data. A new header of the link must begin with `lockstep-`, or the reader takes it for one of the client's.
  */
 import { decodeAttributes, encodeAttributes } from '@lockstep/core';
 import type {
@@ -49,7 +57,10 @@ import { writeControl, readControl } from './control-messages.ts';
 /** Destination of all frames that do not carry a broker message. */
 const controlDestination = '/link';
 
-/** Headers that the link adds. All other headers of a frame belong to the message that it carries. */
+/**
+ * Headers that the link adds: two names, and all names with the prefix. All other headers of a frame belong to the
+ * message that it carries.
+ */
 const linkHeaders = new HeaderNameSet(['destination', 'content-length'], ['lockstep-']);
 
 /** The names that nearly every transfer has are encoded once. */
@@ -78,6 +89,7 @@ class SteadyHeader<Value> {
 
   /** Undefined: the frame lacks it. */
   read(frame: Frame): Value | undefined {
+    // The second argument is the likely value, which the frame returns without decoding if it matches.
     const text = frame.header(this.#name, this.#last?.text);
     if (text === undefined) return undefined;
     if (text !== this.#last?.text) this.#last = { text, value: this.#parse(text) };
@@ -85,6 +97,10 @@ class SteadyHeader<Value> {
   }
 }
 
+/**
+ * All connections share these. That is safe, because `read` compares the text each time, and nobody changes a parsed
+ * value.
+ */
 const steady = {
   destination: new SteadyHeader('destination', String),
   creditKey: new SteadyHeader('lockstep-account', String),
@@ -168,6 +184,7 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   if (message === null) return null;
   const creditKey = steady.creditKey.read(frame) ?? null;
   const series = steady.series.read(frame);
+  // undefined: the header is absent. null: it is invalid.
   if (series === undefined) return { type: 'pass', creditKey, message };
   const number = frame.naturalNumber('lockstep-number');
   const settled = frame.naturalNumber('lockstep-settled');
@@ -184,6 +201,10 @@ export function readTransferNumber(frame: Frame): number | null {
   return frame.naturalNumber('lockstep-number');
 }
 
+/**
+ * Null: a required header is missing, or a value is invalid. `naturalNumber` returns null for an absent or invalid
+ * header. `attributes` is null if the message has none, and undefined if they can't be decoded.
+ */
 function readCarried(frame: Frame): ForwardedMessage | null {
   const destination = steady.destination.read(frame);
   const timestampMs = frame.naturalNumber('lockstep-timestamp');
@@ -223,6 +244,9 @@ function readHome(frame: Frame): DeadLetterHome | null {
 /**
  * Separates the two header lines that describe a dead letter from the sender's own lines. The sender's lines may have
  * an `original-destination` of their own.
+ *
+ * `writeCarried` puts the two lines directly before the sender's, so they come first once the link's headers are
+ * removed. If they are not the first two, the message is not a dead letter.
  */
 function readSendersHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter: DeadLetter | null } {
   const block = stripHeaders(frame, linkHeaders);
@@ -253,7 +277,7 @@ function parseSeries(text: string): SeriesId | null {
   return { broker: match[3]!, link: match[4]!, incarnation: Number(match[1]), opened: Number(match[2]) };
 }
 
-/** Broker ids contain neither commas nor spaces. */
+/** Reads `lockstep-to`, such as `lyon 7,nice 3`; null: it is invalid. Broker ids contain neither commas nor spaces. */
 function readAddressees(text: string | undefined): readonly ForwardingTarget[] | null {
   if (text === undefined) return [];
   const to: ForwardingTarget[] = [];
@@ -274,7 +298,7 @@ function toHex(bytes: Uint8Array): string {
   return text;
 }
 
-/** Returns a byte that no encoded attributes begin with if the text is not hexadecimal. */
+/** If the text is not hexadecimal, returns a byte that no encoded attributes begin with, so that decoding fails. */
 function fromHex(text: string): Uint8Array {
   if (!/^(?:[0-9a-f]{2})*$/.test(text)) return Uint8Array.of(0xff);
   const bytes = new Uint8Array(text.length / 2);
@@ -282,6 +306,7 @@ function fromHex(text: string): Uint8Array {
   return bytes;
 }
 
+/** The digit must be 0 to 9 (up to 0x39) or a to f (from 0x61). */
 function hexDigitAt(text: string, index: number): number {
   const code = text.charCodeAt(index);
   return code <= 0x39 ? code - 0x30 : code - 0x61 + 10;

@@ -25,11 +25,16 @@ export class ActiveMqParser implements FrameSource<Frame> {
   version: StompVersion = '1.0';
   readonly #mark: string;
   readonly #requestFrame: () => void;
+  /**
+   * An ordinary STOMP parser, which trusts `content-length`. Its `bufferedBytes` are the bytes that it has been fed and
+   * has not returned as frames. They are always the end of the input.
+   */
   #parser = createNodeParser();
   /** The latest chunks, kept for parsing again. They include all bytes that `#parser` has not returned as frames. */
   #chunks: Buffer[] = [];
-  /** The last bytes, which may begin a mark. */
+  /** The last bytes, one fewer than the mark has, as Latin-1. They may begin a mark, or show the end of a frame. */
   #tail = '';
+  /** The length of the stream so far, including the headers that `#dropLength` has removed. */
   #receivedBytes = 0;
   /** The offsets of the last two marks in the stream, the earlier one first; -Infinity: there is none yet. */
   #marks = [-Infinity, -Infinity];
@@ -42,6 +47,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
     this.#requestFrame = requestFrame;
   }
 
+  /** After `next` has returned null: whether a part of a frame has arrived. */
   get isMidFrame(): boolean {
     return this.#parser.isMidFrame;
   }
@@ -63,6 +69,11 @@ export class ActiveMqParser implements FrameSource<Frame> {
     this.#parser.feed(bytes);
   }
 
+  /**
+   * Returns the next frame; null: none is complete. If the parser fails because of a length, or the length reaches into
+   * the next frame, the frame is parsed again without that header. Each repetition removes a header, so the recursion
+   * ends. Any other error of the parser is thrown.
+   */
   next(): Frame | null {
     const unreadBytes = this.#parser.bufferedBytes;
     this.#parser.version = this.version;
@@ -84,6 +95,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
    * own head has one mark, so a second mark belongs to the next frame.
    */
   #reachesIntoNext(frame: Frame | null): boolean {
+    // Both of the last two marks lie in the incomplete frame if the earlier one does.
     if (frame === null) return this.#marks[0]! >= this.#receivedBytes - this.#parser.bufferedBytes;
     if (!frame.hasContentLength) return false;
     const { body } = frame;
@@ -112,6 +124,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
     const start = bytes.findIndex((byte) => byte > lineFeed);
     if (bytes.toString('latin1', start, start + 'MESSAGE'.length) !== 'MESSAGE') return false;
     const line = bytes.indexOf(lengthLine, start);
+    // A match after the empty line belongs to the body.
     if (line === -1 || line > bytes.indexOf('\n\n', start)) return false;
     const rest = Buffer.concat([bytes.subarray(0, line), bytes.subarray(bytes.indexOf('\n', line + 1))]);
     this.#chunks = [rest];

@@ -17,15 +17,19 @@ const noLeader: DiscardOutcome = {
   reason: 'no master that can delete these messages has answered: check the master with `lockstep status`',
 };
 
+/** The answer while the log lacks the entry that the master writes when its links first open (`hasForwardQueues`). */
 const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForwardQueues };
 
 /**
  * Shows and deletes *backlogs*: the messages that this broker keeps for other brokers that can't be reached. Operators
- * may ask any node. Each public command sends a request to the master, where the private method of the same name
- * answers it.
+ * may ask any node. Each public command sends a request to the master, where a private method answers it.
  *
  * A broker that has returned without its data is *replaced*. Its backlog stays until an operator *hands it over* to the
  * new cluster, or discards it.
+ *
+ * `broker` is always the other broker's id. `requests.X.ask` sends a request to the master, and has no `reply` if none
+ * answers. `requests.X.serve` sets the function that answers there. A topic's messages for another broker wait in its
+ * *forward queues*. A queue's messages wait in that queue, or for the answer of a link that is down.
  */
 export class BacklogService {
   readonly #node: LinkedNode;
@@ -40,7 +44,7 @@ export class BacklogService {
     node.requests.discardOversized.serve((broker) => this.#discardOversized(broker));
   }
 
-  /** The backlogs as this node knows them. Only the master knows any. */
+  /** The backlogs as this node knows them. Only the master knows any. They count only topic messages. */
   get local(): readonly RemoteBacklog[] {
     return this.#links.awayBacklogs;
   }
@@ -51,7 +55,8 @@ export class BacklogService {
   }
 
   /**
-   * The brokers whose durable subscriptions have lately ended with their data. Empty unless this node is the master.
+   * The brokers that have lately started without their data, so that their durable subscriptions have ended. Empty
+   * unless this node is the master.
    */
   get endedSubscriptions(): readonly EndedSubscriptions[] {
     return this.#links.endedSubscriptions;
@@ -95,6 +100,9 @@ export class BacklogService {
     return (await this.#node.requests.discardOversized.ask(broker)).reply ?? noLeader;
   }
 
+  /**
+   * Counts the waiting messages of topics and queues for each broker. The work is spread over turns of the event loop.
+   */
   #count(): Promise<readonly Omit<RemoteBacklogView, 'sinceMs'>[]> {
     return runInTurns(this.#node.options.clock, countBacklogs(this.#node.broker, this.#links));
   }
@@ -108,7 +116,10 @@ export class BacklogService {
     );
   }
 
-  /** Returns when the oldest message for that broker was sent; null: none waits, or it can't be read. */
+  /**
+   * Returns when the oldest message in that broker's forward queues was sent; null: none waits, or it can't be read.
+   * The oldest message has the lowest position in the log.
+   */
   async #readFirstTime(broker: string): Promise<number | null> {
     const { log, broker: local } = this.#node;
     const queues = local.master?.links?.forwards.queues().filter((one) => one.broker === broker) ?? [];
@@ -116,6 +127,7 @@ export class BacklogService {
     const position = Math.min(...queues.map(({ firstPosition }) => firstPosition)) as LogPosition;
     const [record] = await log.readPayloads([position]);
     if (!(record instanceof Uint8Array)) return null;
+    // Only the time is needed, so the destination is left empty.
     return readMessage(record, { position, destination: '', deadLetter: null }).timestampMs;
   }
 
@@ -124,6 +136,7 @@ export class BacklogService {
       const reason = `nothing is kept from a broker ${broker.slice(0, 200)} that has connected without its former data: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };
     }
+    // The number of topics and patterns that the broker wants durably, and whose kept messages it now gets.
     const topics = this.#links.handOverBacklog(broker);
     if (topics > 0) return { done: true, topics };
     const reason = `broker ${broker} wants no topic durably, so it would drop the messages: create its durable subscriptions or collecting queues first`;

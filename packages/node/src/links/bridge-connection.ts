@@ -26,20 +26,31 @@ const missingXStream =
  *
  * Invariant: the link is up as long as its first connection is. That connection carries only *advisories*, ActiveMQ's
  * reports of its consumers, so no message or destination can end it.
+ *
+ * The *link* is the part of this broker that decides what the other broker gets. It calls `send`, `flush` and `close`.
+ * A *turn* is one turn of the event loop.
  */
 export class BridgeConnection implements LinkTransport {
+  /** The connection with which the link came up. It has already logged in. */
   readonly #first: ClientConnection;
   /** The connections for messages, by the number that the bridge has given them. */
   readonly #others = new Map<number, RemoteConnection>();
   readonly #bridge: Bridge<ForwardedMessage>;
   readonly #ports: RemoteConnectionPorts;
+  /**
+   * Reports to the link. `lost` is the last call, and does not follow `close`. Its last argument would name a message
+   * that has ended the connection, so it is always null here.
+   */
   readonly #events: LinkTransportEvents;
+  /** Causes a turn when the bridge has work that no event triggers, such as the end of a pause. */
   readonly #timer: WakeTimer;
   /** Messages for the link. They are delivered at the end of the turn, not within the link's own calls. */
   readonly #messagesForLink: LinkMessage<ForwardedMessage>[] = [];
   /** The subscription to the advisories is sent, and no frame has come since. */
   #isProbing = false;
+  /** `#turn` is scheduled for the end of this turn. */
   #isTurnDue = false;
+  /** The link is closed or lost. The bridge gets no further call, and the link no further message. */
   #isOver = false;
 
   constructor(
@@ -87,6 +98,10 @@ export class BridgeConnection implements LinkTransport {
     this.#ports.clock.atTurnEnd(() => this.#turn());
   }
 
+  /**
+   * Lets the bridge do its due work, and then gives the link its messages. The link may send or close while it handles
+   * one. Its `send` schedules another `#turn`.
+   */
   #turn(): void {
     this.#isTurnDue = false;
     if (this.#isOver) return;
@@ -98,6 +113,7 @@ export class BridgeConnection implements LinkTransport {
     for (const message of this.#messagesForLink.splice(0)) if (!this.#isOver) this.#events.message(this, message);
   }
 
+  /** Handles a frame of the first connection. Anything but an advisory or the receipt of `probe` ends the link. */
   #handleFrame(frame: Frame): void {
     this.#isProbing = false;
     if (frame.command === 'RECEIPT' && frame.header('receipt-id') === probe) return;
@@ -135,6 +151,7 @@ export class BridgeConnection implements LinkTransport {
       ['id', 'advisories'],
       ['destination', allConsumerAdvisories],
       ['ack', 'auto'],
+      // Makes ActiveMQ write the advisories as JSON, for which it needs the library XStream.
       ['transformation', 'jms-advisory-json'],
     ]);
     // An empty transaction requests the receipt. If the SUBSCRIBE requested it, ActiveMQ would start the deliveries in

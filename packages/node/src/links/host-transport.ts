@@ -33,13 +33,20 @@ export interface HostTransportPorts {
  * same one.
  *
  * Invariant: no name of another host passes in either direction. Such a name ends the connection.
+ *
+ * A *virtual host* is a separate set of destinations within a broker. The *mark* is the `@shop` in a name. Names of the
+ * default host have none. `inHost` adds the mark, `plainName` removes it, and `hostOf` reads it.
  */
 export class HostTransport implements LinkTransport {
-  /** The link's virtual host. For a connection that a slave relays, it is set before the first message. */
+  /**
+   * The link's virtual host. If another node relays the connection to this one, the owner sets it before the first
+   * message.
+   */
   host: string;
   readonly #ports: HostTransportPorts;
   readonly #events: LinkTransportEvents;
   readonly #inner: LinkTransport;
+  /** The inner connection is closed or lost. */
   #isClosed = false;
   /** A wrong name was found. Nothing passes any more, and the connection ends in the next turn. */
   #isBroken = false;
@@ -78,6 +85,10 @@ export class HostTransport implements LinkTransport {
     return isPresence(name) ? presenceDestination : plainName(name);
   };
 
+  /**
+   * Sends nothing if the message has a name of another host. `#toPlain` can set `#isBroken` during the renaming, which
+   * is why that is checked twice.
+   */
   send(message: Message): void {
     if (this.#isBroken) return;
     // Only `handOver` and `pass` carry a client's message.
@@ -105,12 +116,17 @@ export class HostTransport implements LinkTransport {
   }
 
   #receive(message: Message): void {
-    // A name without a prefix such as /queue/ can't have the mark of a host, and would belong to the default host.
+    // A name without a prefix such as /queue/ can't have the mark of a host, and would belong to the default host. A
+    // destination can be a list of names, so each is checked.
     const names = 'message' in message && this.host !== defaultHost ? splitComposite(message.message.destination) : [];
     if (names.some((name) => hostOf(name) !== this.host)) this.#break(withoutKind);
     if (!this.#isBroken) this.#events.message(this, withHostedSeries(message, this.host));
   }
 
+  /**
+   * Stops all messages at once, and reports the loss in the next turn of the event loop, so that the link does not get
+   * an event within its own `send`.
+   */
   #break(reason: string): void {
     this.#isBroken = true;
     this.#ports.clock.atNextTurn(() => {
@@ -131,7 +147,10 @@ function withHostedSeries(message: Message, host: string): Message {
   return series === message.series ? message : { ...message, series };
 }
 
-/** Reverses `withHostedSeries` in a reply. */
+/**
+ * Removes the host from the series in a reply (`progress`, `ended` or `located`), so that the other broker gets its
+ * series as it has stated it. This reverses `withHostedSeries`.
+ */
 function withStatedSeries(message: Message): Message {
   if (message.type === 'located') return { ...message, series: seriesWithoutHost(message.series) };
   if (!('progress' in message)) return message;
@@ -144,6 +163,9 @@ function withStatedSeries(message: Message): Message {
 /**
  * Renames all destinations in the message. The switch has no default case, so that a new kind of message does not
  * compile until it is listed here.
+ *
+ * Besides routes and carried messages, these have names: the queues of exclusive consumers (`formerClaims`), the queues
+ * and patterns for which credit is counted (`creditKey`), and the topics that a refusal holds up (`shared`).
  */
 function renameAll(message: Message, rename: Rename): Message {
   switch (message.type) {
@@ -186,12 +208,17 @@ function renameAll(message: Message, rename: Rename): Message {
   }
 }
 
+/** A *route* is a broker's demand (`want`) for a destination. `except` has the queues that a pattern leaves out. */
 function renameRoute(route: DemandRoute, rename: Rename): DemandRoute {
   const { destination, want } = route;
   const renamed = want?.except === undefined ? want : { ...want, except: want.except.map(rename) };
   return { ...route, destination: rename(destination), want: renamed };
 }
 
+/**
+ * Renames a client's message. Only a dead letter has further names: its original destination, and perhaps its `home`,
+ * the queue and topic from which it comes. Returns the same object for another message whose name stays.
+ */
 function renameCarried(message: ForwardedMessage, rename: Rename): ForwardedMessage {
   const { deadLetter, home } = message;
   const destination = rename(message.destination);

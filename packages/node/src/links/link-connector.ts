@@ -21,13 +21,13 @@ export interface LinkConnectorPorts extends LinkWirePorts {
   /** This logical broker's id. */
   readonly broker: string;
   readonly random: Random;
-  /** `address`: the only one to try. */
+  /** Connects and logs in (`dialLink`). `address`: the only one to try. */
   readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
   /** Returns what the link's bridge may read of this broker. `host`: the link's virtual host. */
   readonly storeOf: (link: string, host?: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
   readonly now: () => number;
-  /** See `BridgeOptions.checksInvariants`. */
+  /** For tests: the bridges check their state at each flush. */
   readonly checksInvariants: boolean;
 }
 
@@ -36,7 +36,9 @@ export interface LinkConnectorPorts extends LinkWirePorts {
  * ended.
  */
 interface BridgedLink {
+  /** What one bridge leaves for the next, such as the ids of stored messages and the counts of drained ones. */
   readonly memory: BridgeMemory;
+  /** The addresses of a RabbitMQ's queues. Unused for other products. */
   readonly queues: RabbitQueues;
   connection: BridgeConnection | null;
 }
@@ -44,9 +46,14 @@ interface BridgedLink {
 /**
  * Connects links to remote brokers. Another Lockstep broker speaks the links' own protocol on that connection. Any
  * other product gets a `Bridge`, which translates that protocol to plain STOMP, and opens further connections.
+ *
+ * Of a link's settings, `peer` is the kind of the remote broker, and `uri` lists its addresses. `host` is the virtual
+ * host there, and `localHost` the one here. `drains` are the remote queues whose messages all come here. `exchanges`
+ * are those of a RabbitMQ that stand for topics here.
  */
 export class LinkConnector {
   readonly #ports: LinkConnectorPorts;
+  /** By the link's name. An entry stays when its link goes down or is removed. */
   readonly #bridged = new Map<string, BridgedLink>();
 
   constructor(ports: LinkConnectorPorts) {
@@ -69,7 +76,10 @@ export class LinkConnector {
     return bridge?.admits(destination, bytes, this.#ports.clock.monotonicMs()) ?? true;
   }
 
-  /** Rejects with an error whose message is for operators. */
+  /**
+   * Connects and logs in. The caller must at once either `open` the result, which starts the link's traffic, or
+   * `discard` it. Rejects with an error whose message is for operators.
+   */
   async connect(link: LinkSettings): Promise<EstablishedTransport> {
     const { clock, dial } = this.#ports;
     const client = await dial(link);
@@ -84,12 +94,14 @@ export class LinkConnector {
   /** Progress of the queues that the link *drains*: it fetches all their messages, with or without consumers here. */
   drainProgress(link: LinkSettings): readonly DrainedQueue[] {
     const { clock } = this.#ports;
+    // The bridge notes times by the monotonic clock, and operators need those of the wall clock.
     const toWallMs = clock.wallMs() - clock.monotonicMs();
     return this.#stateOf(link).memory.drained.queues.map((queue) => {
       return { ...queue, lastMs: queue.lastMs === null ? null : Math.round(queue.lastMs + toWallMs) };
     });
   }
 
+  /** Returns the link's state, which it creates if need be, and updates its drained queues from the settings. */
   #stateOf({ name, drains }: LinkSettings): BridgedLink {
     const state = this.#bridged.get(name) ?? {
       memory: new BridgeMemory(),
@@ -116,8 +128,8 @@ export class LinkConnector {
       sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,
     });
     // `marks` makes the random ids by which an ActiveMQ's frames are told apart. `converts` asks it for map and object
-    // messages as JSON. `listed` and `admits` decide how the `reply-to` and the original destination of a fetched
-    // message are read.
+    // messages as JSON. A fetched message's `reply-to` keeps its name if it is `listed`, and a dead letter's original
+    // destination is believed only if the link `admits` it.
     const ports = {
       clock,
       // All further connections go to the address of the first one. The other addresses of the URI may belong to
@@ -144,6 +156,7 @@ export function wrapLockstepConnection(connection: Connection, ports: LinkWirePo
   return {
     open: (events) => openLinkConnection(connection, true, ports, events),
     discard: () => {
+      // `start` must be called exactly once, even for a connection that is not used.
       connection.start({ data() {}, drain() {}, end() {}, close() {} });
       connection.destroy();
     },
@@ -162,6 +175,7 @@ export async function dialLink(
   only?: BrokerAddress,
 ): Promise<ClientConnection> {
   const { network, clock } = ports;
+  // If present, it opens the link's connections through the protocols between TCP and STOMP.
   const dialOf = ports.links?.dialOf;
   const options = {
     network,
@@ -202,6 +216,7 @@ function causeOf(error: Error): string {
   return cause.code === 'untrusted' ? ` (untrusted: ${cause.message})` : ` (${cause.code})`;
 }
 
+/** Returns the URI's addresses, shuffled if the URI asks for that. */
 function orderAddresses(uri: string, random: Random): readonly BrokerAddress[] {
   const { brokers, randomize } = parseBrokerUri(uri);
   const order = [...brokers];

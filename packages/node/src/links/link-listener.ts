@@ -15,26 +15,38 @@ const heartBeat = encodeText('\n');
 /** The parts of a node that its links use. */
 export interface LinkedNode {
   readonly options: BrokerNodeOptions;
+  /** The log that the nodes share. It also opens connections to other nodes (`dialChannel`). */
   readonly log: ReplicatedLog;
   readonly broker: Broker;
+  /** Sends requests to other nodes, and answers theirs. */
   readonly requests: NodeRequests;
+  /** Runs the broker's work at the end of a turn of the event loop. */
   readonly runner: BrokerRunner;
+  /** Writes an operator's command to the log, and waits until it is applied. */
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
   /** The master as this node knows it; null: none. */
   readonly master: () => NodeId | null;
 }
 
-/** Returns why a link that another broker has opened cannot go on with these permissions; null: it can. */
+/**
+ * Returns why a link that another broker has opened cannot go on with these permissions; null: it can. `revoked`: why
+ * the user must be disconnected altogether.
+ */
 export function findLinkRefusal({ revoked, mayLink }: Access): string | null {
   return revoked ?? (mayLink ? null : 'its user may no longer act as a link');
 }
 
 /**
  * Accepts links that other brokers open. They may connect to any node; a slave relays their connections to the master.
+ *
+ * A broker is a cluster of nodes. Only one of them, the *master*, runs the links, and the others are *slaves*. An
+ * `IncomingLink` has logged in. It has the name that the other broker gives it (`link`), its user's permissions and
+ * virtual host (`access`), and a `connection` that delivers nothing until somebody calls `start`.
  */
 export class LinkListener {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
+  /** The open connections, whether this node serves or relays them. */
   readonly #incoming = new Set<IncomingLink>();
   /** The master to which each relayed link leads. */
   readonly #relayedTo = new WeakMap<IncomingLink, NodeId>();
@@ -64,6 +76,7 @@ export class LinkListener {
    */
   followMaster(): void {
     const master = this.#node.master();
+    // While no master is known, the relays stay: the same node may still be the master.
     if (master === null) return;
     for (const incoming of this.#incoming)
       // A link without an entry is not relayed, or not yet, and stays.
@@ -91,9 +104,11 @@ export class LinkListener {
     const masterId = master();
     try {
       if (masterId === null) throw new Error('no master is known');
+      // On a `host-link` channel, the master expects a first frame that names the virtual host.
       const channel = await log.dialChannel(masterId, host === defaultHost ? 'link' : 'host-link');
       relayConnections(connection, channel, host);
       this.#relayedTo.set(incoming, masterId);
+      // The master may have changed while the channel was opened.
       this.followMaster();
     } catch (error) {
       // The other broker will reconnect, perhaps to another node.
@@ -106,7 +121,8 @@ export class LinkListener {
 
 /**
  * Relays bytes in both directions until either connection closes. A slave does so for brokers that connect to it,
- * because the links run on the master.
+ * because the links run on the master. `write` returns false if the receiving connection's buffer is full. The other
+ * one then pauses until `drain`.
  */
 function relayConnections(incoming: Connection, master: Connection, host: string): void {
   const relayTo = (other: Connection, from: Connection): ConnectionHandlers => ({

@@ -12,6 +12,11 @@
  * - `include` and `exclude` are the *filter*: the destinations that may use the link. An empty `include` admits all.
  * - `statics` are the *static queues*, whose messages go to the other broker even without demand there.
  * - `drains` are queues of another product whose messages all come here, even without demand here.
+ * - `preferLocal`: this broker's clients come first, and the link gets only what exceeds their capacity.
+ * - `inFlightMax`: the most messages without a confirmation. `localHost`: the virtual host that the link serves here.
+ *
+ * In options and in a hello, `sends` and `takes` say whether that side sends and accepts messages. A *route* is one
+ * broker's demand for one destination.
  */
 import { plainName } from '@lockstep/kernel';
 import { bridgeWindowBytes } from '@lockstep/federation';
@@ -61,7 +66,9 @@ export function outgoingLinkOptions(
     // The link itself needs no static queues, because its bridge announces them as demand.
     statics: [],
     refusalPause: bridgeRefusalPause,
+    // The link may always have this many bytes without a confirmation, however slow the connection is.
     windowBytesMin: bridgeWindowBytes,
+    // The bridge can make a message stay in its queue. It knows names without their virtual host.
     admits: (destination: string, bytes: number) => bridges.admits(name, plainName(destination), bytes),
   };
   return {
@@ -101,7 +108,9 @@ function filterOf({ name, peer, include, exclude, statics }: LinkSettings): Link
 /**
  * The part of the bridge's options that follows from the configuration and from the remote broker's CONNECTED frame.
  * The bridge announces its `listed` destinations to the link as demand of the remote broker. These are the static
- * queues, and also all of `include` if that broker does not report its consumers.
+ * queues, and also all of `include` if that broker does not report its consumers. `fetches`: the bridge subscribes
+ * there for the demand here. `prefetch`: the most unacknowledged messages of a subscription. `replies`: the pattern of
+ * the queues here that stand for reply queues there.
  */
 export function bridgeOptions(
   link: LinkSettings,
@@ -131,7 +140,11 @@ interface ConnectedHeaders {
   readonly server: string;
 }
 
-/** With `stomp.hide_server_info`, only the form of its session ids shows that the broker is a RabbitMQ. */
+/**
+ * Recognizes the product by the header `server`. A RabbitMQ with `stomp.hide_server_info` sends none, and only the form
+ * of its session ids shows what it is. With `peer: activemq`, any other server counts as an ActiveMQ, except Artemis,
+ * which is a different product.
+ */
 function productOf({ peer }: LinkSettings, { server, session }: ConnectedHeaders): BridgeOptions<unknown>['product'] {
   if (server.includes('RabbitMQ') || (server === '' && /^session-[\w-]{22}$/.test(session))) return 'rabbitmq';
   return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
@@ -171,7 +184,10 @@ export function incomingLinkOptions(name: string, hello: LinkHello, host: string
   };
 }
 
-/** Options that all links of this broker share, although each link can configure them. The shortest delay applies. */
+/**
+ * Options that all links of this broker share, although each link can configure them. The shortest replay delay and the
+ * greatest `networkTTL` apply.
+ */
 export function networkOptions(links: readonly LinkSettings[]): BrokerLinksOptions {
   const ms = Math.min(...links.map((link) => link.replayDelayMs), links.length === 0 ? replayDelayMs : Infinity);
   return { networkTtl: networkTtlOf(links), replayDelay: { ms, msMax: Math.max(ms, replayDelayMsMax) }, holdMs };

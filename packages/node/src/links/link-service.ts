@@ -22,6 +22,9 @@ const forgottenPause = `a restart resumes the link, because the broker stores pa
  *
  * A pause is an entry of the log. While some member is too old for that entry, which the log's *feature level* shows,
  * each member keeps the pause in its memory instead.
+ *
+ * `requests.X.ask` sends a request, and has no `reply` if nobody answers. `requests.X.serve` sets the function that
+ * answers it. `noteLinkCommand` goes to one member, a node of this broker, and the other requests go to the master.
  */
 export class LinkService {
   readonly #node: LinkedNode;
@@ -37,7 +40,11 @@ export class LinkService {
     node.requests.noteLinkCommand.serve((order) => this.#applyPause(order));
   }
 
-  /** The links as this node knows them. Only the master has any. */
+  /**
+   * The links as this node knows them. Only the master has any. `configured` says where a link's settings are: `here`,
+   * `there` at the broker that opens it, or `nowhere` if it was removed and the log still knows it. Only a link that is
+   * configured here has `drained`, the progress of the queues that it empties at another product, and `obstacles`.
+   */
   get local(): readonly LinkView[] {
     const links = this.#links;
     return links.details.map((ofLink): LinkView => {
@@ -87,6 +94,10 @@ export class LinkService {
     return (await this.#node.requests.listLinks.ask()).reply ?? null;
   }
 
+  /**
+   * Has the master execute the command. That is all for a failure, a release, and a pause that the log stores. Any
+   * other pause, and each resume, then also goes to the memory of every member that is alive.
+   */
   async execute(order: LinkCommandRequest): Promise<LinkOutcome> {
     const { options, log, requests } = this.#node;
     const outcome = (await requests.commandLink.ask(order)).reply ?? noLeader;
@@ -110,6 +121,10 @@ export class LinkService {
     });
   }
 
+  /**
+   * The cases, in order: a resume of a pause in the log, an unknown link, any other pause or resume, and a release.
+   * Only a link that is not `open`, which means up, can be released.
+   */
   async #executeAsMaster(order: LinkCommandRequest): Promise<LinkOutcome> {
     const { type, link } = order;
     const known = this.local.find(({ name }) => name === link);
@@ -129,10 +144,12 @@ export class LinkService {
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
 
+  /** Writes the pause or its end to the log, or only to this node's memory while the feature level is too low. */
   async #changePause(order: LinkCommandRequest): Promise<LinkOutcome> {
     const { log, work } = this.#node;
     if (log.level < featureLevels.pausedLinks) return this.#applyPause(order);
     const result = await work.proposeAndWait((admin) => admin.pauseLink(order.link, order.type === 'pause'));
+    // A number means that the entry is applied. Anything else describes a failure.
     if (typeof result !== 'number') {
       const reason = 'the change was not committed in time and may still take effect: check the link and try again';
       return { done: false, why: 'unknown', reason };
@@ -143,6 +160,7 @@ export class LinkService {
     return { done: true };
   }
 
+  /** Pauses or resumes the link in this node's memory only. */
   #applyPause({ type, link }: LinkCommandRequest): LinkOutcome {
     if (type !== 'release') this.#links.pauseInMemory(link, type === 'pause');
     return { done: true };

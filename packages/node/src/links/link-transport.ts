@@ -3,7 +3,7 @@ import { LinkConnection } from '@lockstep/federation';
 import type { Clock, Connection, TurnQueue } from '@lockstep/kernel';
 import { HeartBeats } from '@lockstep/stomp-server';
 
-/** The connection of a link, to another Lockstep broker or to a bridge that acts as one. */
+/** The connection of a link, to another Lockstep broker or to a *bridge*, which acts as one for another product. */
 export interface LinkTransport {
   /** The message goes out with the next `flush`. */
   send(message: LinkMessage<ForwardedMessage>): void;
@@ -14,9 +14,13 @@ export interface LinkTransport {
   close(reason: string): void;
 }
 
+/** `end`: the transport that reports the event. */
 export interface LinkTransportEvents {
   message(end: LinkTransport, message: LinkMessage<ForwardedMessage>): void;
-  /** The last call, made once. `refused`: the number of the transfer that has ended the connection; null: none. */
+  /**
+   * The last call, made once. `refused`: the number of this broker's message that the other broker could not read, and
+   * that has therefore ended the connection; null: none.
+   */
   lost(end: LinkTransport, reason: string, refused: number | null): void;
 }
 
@@ -37,9 +41,12 @@ export interface EstablishedTransport {
 export const heartBeatMs = 5000;
 
 /**
- * The steps of `LinkWirePorts.demandTurns` in one turn of the event loop. With more, the master would write
- * *interests*, the entries which say that another broker wants a topic, to its log faster than it applies them. The
- * receipts of its clients would wait behind them.
+ * A *step* is one piece of work that can change thousands of *routes*, the records of which broker wants which
+ * destination: reading a large announcement of routes, or handling the loss of a connection. This many steps run in one
+ * turn of the event loop, for all links of a node together (`LinkWirePorts.demandTurns`).
+ *
+ * With more, the master would write *interests*, the entries which say that another broker wants a topic, to its log
+ * faster than it applies them. The receipts of its clients would wait behind them.
  */
 export const demandStepsPerTurn = 1;
 
@@ -54,9 +61,10 @@ const largeFramesInRow = 20;
 export interface LinkWirePorts {
   readonly clock: Clock;
   /**
-   * The work that can change thousands of routes: a large *announcement*, in which a broker says what its consumers
-   * want, or the loss of a connection. All links of a node share this queue, because it can get such work from all its
-   * neighbours at once (ADR 0063). `runLater` adds work at the end of the queue, and `runNext` at its head.
+   * The queue of the steps (see `demandStepsPerTurn`). All links of a node share it, because the node can get such work
+   * from all its neighbours at once (ADR 0063). `runLater` adds a step at the end of the queue, and `runNext` at its
+   * head. Both run it in a later turn. Each step calls `spend`, and `isSpent` says that this turn allows no further
+   * one.
    */
   readonly demandTurns: TurnQueue;
   /**
@@ -71,7 +79,8 @@ export interface LinkWirePorts {
  * `LinkConnection` reads and writes the frames, and has no clock. This function gives it heart-beats, and decides when
  * it may continue to read (`pull`): at the end of the turn, or in a step of `demandTurns` if the next frame is large.
  *
- * `relayed` is set if a slave relays the connection and names its virtual host in the first frame. It gets that host.
+ * `relayed` is set if a *slave*, another node of this broker, relays the connection and names its virtual host in the
+ * first frame. It gets that host.
  */
 export function openLinkConnection(
   connection: Connection,
@@ -80,12 +89,14 @@ export function openLinkConnection(
   events: LinkTransportEvents,
   relayed?: (host: string) => void,
 ): LinkConnection {
+  // Counts the large frames of this connection, for `largeFramesInRow`.
   let largeFrames = 0;
   // `spend` uses up the step of this turn, so that the large frames of other links wait for a later turn.
   const pullLarge = (): void => {
     demandTurns.spend();
     wire.pull();
   };
+  // The connection has stopped reading with frames left, and waits for `pull`.
   const more = (isLarge: boolean): void => {
     if (!isLarge) clock.atTurnEnd(() => wire.pull());
     else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);

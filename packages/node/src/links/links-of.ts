@@ -28,23 +28,32 @@ export interface NodeLinking {
 /**
  * Creates the parts, and connects them to the node. `broker.master.links` is null unless this node is a master whose
  * links can begin, so each callback has an answer for that case.
+ *
+ * That object is the `LocalBroker`: the links' access to this broker during one *mastership*, the period in which this
+ * node is the master. `broker.replica` is the state that the log has committed, which every node has. `MasterLinks`
+ * decides what the links send, `NodeLinks` has their connections, and `LinkConnector` opens the outgoing ones.
  */
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
   const { clock, random, log: logger, checksInvariants = false } = options;
+  // The most memory that the *demand* of other brokers, the destinations that they want, may take.
   const { demandBytesMax } = nodeLimits(options.limits);
+  // Spreads large announcements and lost connections of all links over turns of the event loop.
   const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
   const connector = new LinkConnector({
     demandTurns,
     demandBytesMax,
     broker: options.broker,
     clock,
+    // For the random *marks* in the ids of subscriptions, by which the frames of an ActiveMQ are told apart.
     random: options.random.fork('link marks'),
     dial: (link, address) => dialLink(link, options, address),
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
     checksInvariants,
   });
+  // Limits how often other brokers can make this one take a new *incarnation*, the number that shows a loss of data,
+  // which restarts all links. It outlives masterships.
   const renewals = new RenewalPacer(clock);
   const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
@@ -56,6 +65,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
       const local = broker.master?.links ?? null;
       return (
         local &&
+        // `markWithheld` adds a header line that keeps a message from a queue's subscribers. It is passed in because
+        // `core` knows no wire format.
         MasterLinks.open(
           local,
           { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals, markWithheld },
@@ -71,18 +82,22 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
     pausedLinks: () => broker.replica.state.links.paused,
+    // A link's *series* numbers its *bound* messages, which wait for the other broker's answer.
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
-      // A link's *series* has its *bound* messages, which wait for the other broker's answer. A repair of the log
-      // leaves a placeholder without a destination for a lost one.
+      // The first bound message with a destination gives the virtual host. A repair of the log leaves a placeholder
+      // without a destination for a lost one.
       for (const { destination } of broker.master?.links?.state.seriesOf(link)?.items() ?? [])
         if (destination !== '') return hostOf(destination);
       return null;
     },
     dial: (link) => connector.connect(link),
     bridges: connector,
+    // An *advisory* is a message that tells clients of an event, here that a link has started or stopped.
     advise: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
+    // The id that this broker has given to the message with that number in another broker's series.
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
+    // Requests a `flush` of the links at the end of the turn.
     wake: () => runner.wakeFor(links),
     announcedRoutesMax: options.links?.announcedRoutesMax,
     checksInvariants,
@@ -96,7 +111,11 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   };
 }
 
-/** Returns what the bridge to another product may read of this broker. The bridge's names lack the virtual host. */
+/**
+ * Returns what the bridge to another product may read of this broker. The bridge's names lack the virtual host.
+ * `countFree` says how many more messages a queue admits, and `refusalOf` why one of some size does not fit (null: it
+ * fits). `countDropped` counts a message that was never stored, and that the bridge does not send.
+ */
 function localStore(broker: Broker, link: string, host: string): LocalStore {
   // `countDropped` uses the `LocalBroker` from the time at which the bridge was created. When the links close, a bridge
   // counts its dropped messages after that object has closed, and reading `master.links` would then open a new one.

@@ -66,7 +66,7 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   /** What the bridges to other products know. */
   readonly bridges: Pick<LinkConnector, 'admits' | 'obstacles'>;
   readonly advise: (advisoryEvent: AdvisoryEvent) => void;
-  /** See `MessageLocatorPorts`. */
+  /** The id that this broker has given to the message with that number in another broker's *series* of numbers. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
   /** An event has arrived: call `flush` at the end of this turn of the event loop. */
   readonly wake: () => void;
@@ -100,17 +100,26 @@ const reconnectTimeMs = 60_000;
  */
 export class NodeLinks implements ConnectionPort {
   readonly #ports: NodeLinksPorts;
+  /** Logs the links that go up or down. `scheduleCheck` makes the next `logChanges` look for them. */
   readonly #logger: LinkLogger;
   #settings: ReadonlyMap<string, LinkSettings>;
-  /** The paused links of the replicated state that the open links know of. */
+  /** The result of `pausedLinks` at the last `#followPauses`. */
   #paused: ReadonlySet<string> = new Set();
   /**
    * The state has pauses only once all members support them (feature level 11). Until then, every member keeps them
    * here, until its process ends.
    */
   readonly #pausedInMemory = new Set<string>();
+  /**
+   * Asks other brokers, for operators, which id a transferred message has there, and answers their questions. It asks
+   * over a link only between `handleHello` and `handleDisconnect`.
+   */
   readonly #locator: MessageLocator;
-  /** Null: this node is not the master, or its links are not open. */
+  /**
+   * Null: this node is not the master, or its links are not open. `add` creates or replaces a link, `notify` gives it
+   * an event, and `processTurn` does the work that is due. A link's `state` is `greeting` from its connection to the
+   * other side's hello, and then `open`.
+   */
   #links: BrokerLinks | null = null;
   /**
    * The links of this mastership are still to be opened. From the first attempt on, the master collects changes for the
@@ -132,6 +141,10 @@ export class NodeLinks implements ConnectionPort {
    * reconnects with the same text continues, and any other is added anew.
    */
   readonly #incomingDirections = new Map<string, string>();
+  /**
+   * Names the incoming links, and knows their virtual hosts. `claim` refuses a hello if a different broker is connected
+   * under that name, or if messages of another host are bound to the link.
+   */
   readonly #incomingNames: IncomingNames;
   /** Attempts to connect, by link. Only the latest attempt counts. */
   readonly #attempts = new Map<string, number>();
@@ -141,6 +154,7 @@ export class NodeLinks implements ConnectionPort {
   };
   /** Runs for `reconnectTimeMs` after the links have opened. */
   #reconnectTimer: Timer | null = null;
+  /** Causes a `flush` when work is due without an event. */
   readonly #turnTimer: WakeTimer;
 
   constructor(settings: readonly LinkSettings[], ports: NodeLinksPorts) {
@@ -206,7 +220,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.awayBacklogs ?? [];
   }
 
-  /** See `MasterLinks.endedSubscriptions`. */
+  /** The brokers that have lately started without their data, so that their durable subscriptions have ended. */
   get endedSubscriptions(): readonly EndedSubscriptions[] {
     return this.#links?.endedSubscriptions ?? [];
   }
@@ -216,37 +230,40 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.overflows ?? [];
   }
 
-  /** See `MasterLinks.furtherLinks`. */
+  /** The links between other brokers, by the link of this broker that leads towards them. */
   get furtherLinks(): ReadonlyMap<string, readonly FurtherLink[]> {
     return this.#links?.furtherLinks ?? new Map();
   }
 
-  /** See `MasterLinks.handOverBacklog`. */
+  /**
+   * Gives a broker that has returned without its data the kept messages of the topics that it wants durably now.
+   * Returns the number of these topics and patterns.
+   */
   handOverBacklog(broker: string): number {
     this.#ports.wake();
     return this.#links?.handOverBacklog(broker) ?? 0;
   }
 
-  /** See `MasterLinks.discardBacklog`. */
+  /** Deletes the topic messages that are kept for the broker, and ends its demand. False: try again later. */
   discardBacklog(broker: string): boolean {
     const done = this.#links?.discardBacklog(broker) ?? false;
     this.#ports.wake();
     return done;
   }
 
-  /** See `MasterLinks.discardOversized`. */
+  /** Deletes the topic messages that are too large for the broker, and returns their number; null: try again later. */
   discardOversized(broker: string): number | null {
     this.#ports.wake();
     return this.#links?.discardOversized(broker) ?? null;
   }
 
-  /** See `MasterLinks.discardHost`. */
+  /** Ends other brokers' durable demand for the topics of a virtual host that has no links any more. */
   discardHost(host: string): void {
     this.#links?.discardHost(host);
     this.#ports.wake();
   }
 
-  /** See `MessageLocator.locate`. */
+  /** The id that the other broker has given to the message with that number; null: it can't tell now. */
   locate(link: string, series: SeriesId, number: number): Promise<number | null> {
     return this.#locator.locate(link, series, number);
   }
@@ -265,7 +282,10 @@ export class NodeLinks implements ConnectionPort {
     return compareFilters(this.#settings, settings);
   }
 
-  /** Applies new settings: adds new links, restarts changed ones and removes the others. */
+  /**
+   * Applies new settings: adds new links, restarts changed ones and removes the others. If an option of all links has
+   * changed, all restart. Links that are not open yet get the settings when they open.
+   */
   reload(settings: readonly LinkSettings[]): void {
     const { removed, renewed, restartsAll } = compareLinks(this.#settings, settings);
     const before = this.#settings;
@@ -314,7 +334,10 @@ export class NodeLinks implements ConnectionPort {
     return this.#links !== null || this.#isOpening || this.#unnamed.size > 0;
   }
 
-  /** Runs after the broker's own work. */
+  /**
+   * Runs after the broker's own work in a turn. It ends the links on a node that is not the master any more. On the
+   * master, it opens them if need be, lets them work, and writes what they have sent.
+   */
   flush(): void {
     if (!this.#ports.isMaster()) {
       if (this.#isInUse) this.end('the master has changed');
@@ -428,6 +451,7 @@ export class NodeLinks implements ConnectionPort {
     for (const hello of this.#unnamed.values()) assert(hello === null, 'no hello waits while the links are open');
   }
 
+  /** Ends all links. The next `flush` opens them again. */
   #restart(reason: string): void {
     this.end(reason);
     this.#turnTimer.schedule(0);
@@ -496,6 +520,7 @@ export class NodeLinks implements ConnectionPort {
     else this.#openIncomingLink(connection, message, this.#links);
   }
 
+  /** Gives the connection to the link that its hello names. It replaces an earlier connection of that link. */
   #openIncomingLink(connection: LinkTransport, hello: LinkHello, links: BrokerLinks): void {
     this.#unnamed.delete(connection);
     const host = hostOfLink(connection);

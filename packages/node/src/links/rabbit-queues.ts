@@ -15,6 +15,7 @@ import {
  * to live, as a quorum queue, or for one connection.
  */
 const conflictPattern = /(?:inequivalent arg '[^']*' for|exclusive access to locked) queue '(.*)' in vhost/;
+/** The error for a queue that does not exist. */
 const missingPattern = /no queue '(.*)' in vhost/;
 /** An error that names a queue, exchange or topic is about the destination, and not about a message. */
 const namedPattern = /(?:queue|exchange|topic) '.*' in (?:vhost|exchange)/;
@@ -27,10 +28,20 @@ export function replyQueuesOf(link: string): string {
   return queueNamed(`reply-queue.${link}.>`);
 }
 
-/** Translates between this broker's destinations and those of one link's RabbitMQ. It outlives connections. */
+/**
+ * Translates between this broker's destinations and those of one link's RabbitMQ. It outlives connections.
+ *
+ * An *address* is a destination as RabbitMQ's STOMP writes it:
+ *
+ * - `/queue/N` (`toRabbitAddress`) creates the queue if it is missing. A slash within N is written `%2F`.
+ * - `/amq/queue/N` (`declaredQueueAddress`) uses an existing queue. N alone is the *bare name*.
+ * - `/reply-queue/N` (`replyQueueAddress`) is the *reply queue* in which a client there awaits replies. For the link
+ *   `hub`, the queue `/queue/reply-queue.hub.N` stands for it here.
+ */
 export class RabbitQueues {
   /** When RabbitMQ said that a queue exists with other arguments, by its name there. */
   readonly #predeclared = new Map<string, number>();
+  /** `replyQueuesOf` without its final `>`, the wildcard for the rest of a name. */
   readonly #replyPrefix: string;
 
   constructor(link: string) {
@@ -51,7 +62,7 @@ export class RabbitQueues {
   remoteReplyTo(replyTo: string): string | null {
     const address = this.#toAddress(replyTo);
     const name = parseReplyQueueAddress(address);
-    // AMQP clients expect the bare name.
+    // AMQP clients expect the bare name of a reply queue. RabbitMQ accepts a bare name only without a slash.
     if (name !== null && !name.includes('/')) return name;
     return isRabbitReplyTo(address) ? address : null;
   }
@@ -60,6 +71,9 @@ export class RabbitQueues {
    * RabbitMQ's `reply-to` as a destination of this broker. `listed`: the destinations that the link's configuration
    * names. AMQP clients name a reply queue that often lives no longer than their connection, so the configuration can't
    * list it. Such a queue gets a name here that leads replies to the link, whichever node is the master by then.
+   *
+   * The cases, in order: a listed destination stays as it is, another address that is not a reply queue is translated,
+   * a reply queue with the name of a listed queue becomes that queue, and any other gets `#replyPrefix`.
    */
   localReplyTo(replyTo: string, listed: readonly string[]): string {
     if (listed.includes(replyTo)) return replyTo;
@@ -78,10 +92,12 @@ export class RabbitQueues {
    */
   learnFromError(error: string, nowMs: number): 'address' | 'destination' | 'unknown' {
     const [, existing] = conflictPattern.exec(error) ?? [];
+    // A conflict for a queue that is already noted teaches nothing new, so it counts as `destination` below.
     if (existing !== undefined && !this.#isPredeclared(existing, nowMs)) {
       this.#predeclared.set(existing, nowMs);
       return 'address';
     }
+    // The queue was deleted, so the next connection uses `/queue/N` and creates it again.
     const [, gone] = missingPattern.exec(error) ?? [];
     if (gone !== undefined) this.#predeclared.delete(gone);
     return namedPattern.test(error) ? 'destination' : 'unknown';

@@ -33,17 +33,26 @@ export interface RemoteConnectionPorts {
   readonly clock: Clock;
   /** Opens another connection to the same address. Rejects with an error whose message is for operators. */
   readonly dial: () => Promise<ClientConnection>;
-  /** null: the remote broker is not RabbitMQ. */
+  /**
+   * Translates destinations and `reply-to` to RabbitMQ's addresses and back, and learns from its errors which address a
+   * queue needs. null: the remote broker is not RabbitMQ.
+   */
   readonly rabbit: RabbitQueues | null;
   /** The source of the random `#mark` of each connection; null: the remote broker is not ActiveMQ. */
   readonly marks: Random | null;
-  /** The exchanges of a RabbitMQ that stand for topics here. */
+  /**
+   * The exchanges of a RabbitMQ that stand for topics here. `addressOf` gives the address for sending to a topic, and
+   * `find` the exchange for a subscription. Both find nothing for other destinations.
+   */
   readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
   /** Whether the link's settings admit messages for this queue or topic. */
   readonly admits: (destination: string) => boolean;
-  /** The remote broker is an ActiveMQ that can send map and object messages as JSON, and otherwise omits their content. */
+  /**
+   * The remote broker is an ActiveMQ that can send map and object messages as JSON. It omits their content unless the
+   * subscription asks for that.
+   */
   readonly converts: boolean;
 }
 
@@ -56,6 +65,7 @@ export interface RemoteConnectionPorts {
  * no event follows `closed`.
  */
 export class RemoteConnection {
+  /** The bridge's number for this connection. */
   readonly #id: number;
   readonly #ports: RemoteConnectionPorts;
   readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
@@ -64,6 +74,7 @@ export class RemoteConnection {
    * frame. Empty for other products.
    */
   readonly #mark: string;
+  /** Null until the connection is open. */
   #client: ClientConnection | null = null;
   /** Actions that wait until the connection is open. */
   readonly #early: Action[] = [];
@@ -75,6 +86,7 @@ export class RemoteConnection {
   readonly #exchanges = new Map<string, LinkedExchange>();
   /** Set once DISCONNECT is written. */
   #disconnectTimer: Timer | null = null;
+  /** The connection is lost, or `end` was called. Nothing is performed or reported any more. */
   #isOver = false;
 
   constructor(id: number, ports: RemoteConnectionPorts, report: (event: RemoteEvent<ForwardedMessage>) => void) {
@@ -126,6 +138,7 @@ export class RemoteConnection {
       case 'destroy':
         this.#lose('it does not read the connection', 'unknown');
         break;
+      // The receipt ends the connection, so a paused connection must be read again.
       case 'close':
         client.resume();
         client.write('DISCONNECT', [['receipt', disconnectReceipt + this.#mark]]);
@@ -164,6 +177,7 @@ export class RemoteConnection {
     ]);
   }
 
+  /** Returns the header's id without the mark; empty: the header is absent. */
   #idIn(frame: Frame, header: 'subscription' | 'receipt-id'): string {
     return frame.header(header)?.replace(this.#mark, '') ?? '';
   }
@@ -195,6 +209,8 @@ export class RemoteConnection {
     // A remote sender can fake a dead letter's original destination, so only a single name that the link admits is
     // believed.
     const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);
+    // `path` lists the brokers that the message has passed. `origin` and `to` number a topic's message for its
+    // receivers, and the bridge fills them in.
     const message = {
       ...readRelayedMessage(frame, clock.wallMs(), localReplyTo, mayReach),
       destination: exchange === undefined ? destination : topicOfFetched(exchange, destination),
@@ -209,7 +225,8 @@ export class RemoteConnection {
       id,
       contentDigest: rabbit === null ? `${frame.header('timestamp') ?? ''} ${crc32(frame.body)}` : '',
       headerDigest: rabbit === null ? digestOf(message.headerBlock) : '',
-      // RabbitMQ's quorum queues set this header.
+      // The remote broker counts this message's deliveries, and may drop it after too many. RabbitMQ's quorum queues
+      // set this header.
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
       message,
       bytes: message.headerBlock.length + message.body.length,
@@ -225,6 +242,7 @@ export class RemoteConnection {
     sendRelayedMessage(client, message, {
       destination: exchanges.addressOf(message.destination) ?? this.#addressOf(message.destination),
       receipt,
+      // Persistent if this broker has stored the message, unless its sender has asked for no persistence.
       persistent: action.isPersistent && action.message.attributes?.persistence !== 'no',
       headers,
       nowMs: clock.wallMs(),
@@ -232,7 +250,10 @@ export class RemoteConnection {
     });
   }
 
-  /** Uses the headers of ActiveMQ and of RabbitMQ; each ignores the other's. */
+  /**
+   * Uses the headers of ActiveMQ and of RabbitMQ; each ignores the other's. `prefetch`: the most unacknowledged
+   * messages. `acknowledges` false: the remote broker expects no ACKs.
+   */
   #subscribe(
     client: ClientConnection,
     { id, destination, selector, prefetch, acknowledges }: RemoteSubscription,
@@ -249,8 +270,8 @@ export class RemoteConnection {
       ['x-priority', String(subscriptionPriority)],
     ];
     if (selector !== null) headers.push(['selector', selector]);
-    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. All topics of
-    // the connection would lose messages, so a topic asks for no conversion.
+    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. All topics
+    // of the connection would lose messages, so a topic asks for no conversion.
     if (this.#ports.converts && !isTopic(destination)) headers.push(['transformation', 'jms-json']);
     // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
     // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
@@ -270,6 +291,11 @@ export class RemoteConnection {
     return address;
   }
 
+  /**
+   * Ends the connection at once, and reports `closed`, also after a requested close. `fault` tells the bridge the
+   * cause: `address` if the destination needs another address, `destination` if no message is to blame, `unreadable` if
+   * a frame could not be parsed, or else `unknown`.
+   */
   #lose(reason: string, fault: ConnectionFault): void {
     if (this.#isOver) return;
     this.#isOver = true;
