@@ -15,17 +15,23 @@ export function idInHost(id: string, host: string): string {
   return id + (hostMarkOf(host) || separator);
 }
 
-/** Whether the text has the form of a result of `idInHost`. A broker's plain id never has that form. */
+/**
+ * Whether the text has the form of a result of `idInHost`. A broker's plain id never has that form, because a link
+ * refuses a broker whose id contains `@`. A link's name may have it, so pass such names through `keyInHost` first.
+ */
 export function isHostedId(id: string): boolean {
   return id.includes(separator);
 }
 
-/** Reverses `idInHost`. */
+/** Reverses `idInHost` and `keyInHost`. It cuts at the last `@`, because the host's name is escaped and has none. */
 export function idWithoutHost(id: string): string {
   return isHostedId(id) ? id.slice(0, id.lastIndexOf(separator)) : id;
 }
 
-/** Like `idInHost`, but an ordinary id in the default host stays as it is, because stored data has such keys. */
+/**
+ * Like `idInHost`, but an id without `@` stays as it is in the default host, because stored data has such keys. An id
+ * with `@` is always extended: `a@shop` in the default host becomes `a@shop@`, and so differs from `a` in `shop`.
+ */
 export function keyInHost(id: string, host: string): string {
   return host === defaultHost && !isHostedId(id) ? id : idInHost(id, host);
 }

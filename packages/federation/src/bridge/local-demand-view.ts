@@ -4,8 +4,12 @@ import { isNamedDestination } from '@lockstep/kernel';
 import type { BrokerDemand, DemandAnnouncement } from '@lockstep/core';
 
 /**
- * The demand for one name or pattern. `pattern.covers` asks whether it matches all that another name or pattern
- * matches, and `pattern.overlaps` whether the two have any destination in common.
+ * The demand for one name or pattern. `pattern.covers(x)` asks whether it matches all that `x` matches, and
+ * `pattern.overlaps(x)` whether the two have any destination in common. They differ only if `x` is a pattern: demand
+ * for /queue/a overlaps /queue/*, but does not cover it.
+ *
+ * `covers` answers who wants every message of `x` (`namesFor`, `brokersFor`). `overlaps` answers whom a subscription to
+ * `x` must serve, which includes those that want only a part of it (`selectorFor`, `creditFor`).
  */
 interface Wanted {
   readonly pattern: DestinationPattern;

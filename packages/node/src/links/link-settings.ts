@@ -38,7 +38,10 @@ export interface LinkSettings {
   readonly passcode: string | null;
   /** What CONNECT names as `host`; null: that of the address. */
   readonly host: string | null;
-  /** The virtual host that the link serves here; absent: the default one. The patterns above have no mark of a host. */
+  /**
+   * The *virtual host*, a separate space of names, that the link serves here; absent: the default one. The names and
+   * patterns above are as that host's clients write them, without the `@host` that the broker adds internally.
+   */
   readonly localHost?: string;
   /** Absolute paths. */
   readonly tls: { readonly ca: string | null; readonly cert: string | null; readonly key: string | null };

@@ -52,9 +52,13 @@ type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
  * Invariants: a bound message holds one reference to its record in the log, until it is deleted or returns. An outdated
  * entry has no effect, because a new master may propose its predecessor's entries again.
  *
- * `retainShared` takes such a reference, and `releaseShared` gives it up. A queue's *account* counts the messages that
- * enter and leave it, and still has a bound message. `links.changes` exists only on the master, and tells its links
- * what an entry has done. An *incarnation* is a number that rises when a broker loses data.
+ * `retain` keeps a new record in the log. It is called once, however many queues get the message. A queue that is the
+ * only holder of a record needs no reference. Any other record is *shared*, and counts its holders: `retainShared`
+ * takes a reference, `releaseShared` gives one up, and the last `releaseShared` undoes `retain`.
+ *
+ * A queue's *account* counts the messages that enter and leave it, and still has a bound message. `links.changes`
+ * exists only on the master, and tells its links what an entry has done. An *incarnation* is a number that rises when a
+ * broker loses data.
  *
  * A *refusal* is the receiver's reason for not storing a message: its `destination` has no room, the `message` itself
  * is unacceptable, or the destination is `gone` for good.
@@ -319,13 +323,16 @@ export class LinkCommands {
     }
   }
 
-  /** Removes the message that the queue's list has found, and returns what is needed to put it back. */
+  /**
+   * Removes the message that the queue's list has found, and returns what is needed to put it back. `removeFound`
+   * releases nothing, so the bound message inherits the queue's reference, or takes the first one. The record then
+   * stays shared: if the message returns, `sharedFlag` tells its queue that it has a reference to give up.
+   */
   #removeForLink(queue: Queue, creditKey: string | null): BoundCopy {
     const { priority, position, size, found } = queue.list;
     const { traits, isShared } = found;
     const counts = queue.foundCounts | sharedFlag;
     this.#state.messages.removeFound(queue, null);
-    // If the queue was the only holder of the record, it has not called `MessageStore.retainShared`.
     if (!isShared) this.#state.messages.retainShared(position, size);
     const place = { priority, counts, traits };
     return { destination: queue.name, creditKey, position, size, place, forward: null };
@@ -370,8 +377,7 @@ export class LinkCommands {
    * trace a message, leaves out what was never sent: the placeholders of a repair (`isGap`), and the series by which
    * old versions deleted messages (`isRemovalSeries`).
    *
-   * Each message gives up its reference here, unless `#putBack` takes it over. `addForward` takes references of its
-   * own.
+   * Each message gives up its reference here, except a queue's message in `back`: `#putBack` takes that one over.
    */
   #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
     const rerouted = new Set<BoundCopy>();
@@ -385,28 +391,38 @@ export class LinkCommands {
       this.#state.messages.releaseShared(item.position, item.size);
     }
     for (const { item, reason } of back) {
-      // With the reason `gone`, the message is deleted like its destination. Null: there was no answer.
+      // The reason is null if there was no answer.
       const mayBeDelivered = isDoubtful && reason === null;
-      if (mayBeDelivered && item.forward !== null)
-        this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
-      if (item.forward !== null && !rerouted.has(item)) {
-        if (reason === 'gone') countCopyLeft(this.#state, item.forward, 'deleted');
-        else addForward(this.#state, item.forward, reason === 'message' ? 'oversized' : 'returned');
-      } else if (item.place !== null && reason !== 'gone') {
+      if (item.place !== null) {
         this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason, series.peer.broker);
-        continue;
-      } else if (item.place !== null) this.#state.accounts.leave(item.destination, 'deleted');
-      this.#state.messages.releaseShared(item.position, item.size);
+      } else {
+        if (mayBeDelivered) this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
+        if (!rerouted.has(item)) this.#returnTopicCopy(item, reason);
+        this.#state.messages.releaseShared(item.position, item.size);
+      }
     }
   }
 
   /**
-   * Returns a message to its old place. A refusal of the message itself counts a delivery; the master limits the number
-   * of deliveries. If its temporary queue is gone (`admits`), the message is deleted.
+   * Returns a topic copy to its forward queues, which take references of their own. If its destination is `gone`, the
+   * copy is deleted.
+   *
+   * The usual cause of the refusal `message` is the size, and the same copy would be refused again. A topic copy cannot
+   * become a dead letter, so it returns as `oversized`: later messages overtake it, and it is retried after a pause.
+   */
+  #returnTopicCopy(item: BoundCopy, reason: TransferRefusal | null): void {
+    if (reason === 'gone') countCopyLeft(this.#state, item.forward!, 'deleted');
+    else addForward(this.#state, item.forward!, reason === 'message' ? 'oversized' : 'returned');
+  }
+
+  /**
+   * Returns a queue's message to its old place, together with its reference. A refusal of the message itself counts a
+   * delivery; the master limits the number of deliveries. If its destination is `gone` at the receiver, or was a
+   * temporary queue that has ended here (`admits`), the message is deleted and its reference released.
    */
   #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null, broker: string): void {
     const { priority, counts, traits } = place!;
-    if (!this.#state.temporaryQueues.admits(destination)) {
+    if (reason === 'gone' || !this.#state.temporaryQueues.admits(destination)) {
       this.#state.accounts.leave(destination, 'deleted');
       return this.#state.messages.releaseShared(position, size);
     }

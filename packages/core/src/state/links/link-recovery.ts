@@ -76,8 +76,9 @@ export class LinkRecovery {
   /** An entry about links has followed the first loss. */
   #hasLinkEntries = false;
   /**
-   * The positions of lost entries that may be about links. A position is removed when a later entry binds it, which
-   * shows that the lost entry was a message.
+   * The positions of the entries whose effect on the links is unknown: lost entries, and intact ones whose messages
+   * `#bind` could not number. Older messages may have been sent, so `finish` marks them. A position is removed when a
+   * later entry binds it, which shows that the lost entry was a message.
    */
   readonly #unknown = new Set<number>();
   /** By link: the log position at which its last ended series was opened. A late note must not restore that series. */
@@ -134,18 +135,25 @@ export class LinkRecovery {
   }
 
   /**
-   * Applies an entry after a loss. A `setIncarnation` that follows the present incarnation sets the identity, and may
-   * finish the recovery. Any other entry first restores the series of its note. It then binds, settles, or is applied
-   * as in an intact log.
+   * Applies an entry after a loss. Most entries first restore the series of their note. They then bind, settle, or are
+   * applied as in an intact log.
+   *
+   * A `setIncarnation` that replaces the present incarnation (`after`) sets the identity instead. It also finishes the
+   * recovery if it shows that the later entries do not depend on the lost ones:
+   *
+   * - The broker's first identity (`after` is 0) finishes it, because no link has run before.
+   * - A later incarnation of the same id, without a note, finishes it. A master has found the repair unfinished, and
+   *   has written this entry in order to finish it before its links begin.
+   * - One with a note, or with another id, does not. Its master only needed a new identity, and the effects of the lost
+   *   entries are still unknown.
    */
   apply(entry: LinkEntry, note: SeriesNote | null): void {
     const { links } = this.#state;
     if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
-      // `after` is the incarnation that the entry replaces. Two kinds of `setIncarnation` finish the recovery: that for
-      // the broker's first link (`after` is 0), and that of a master which has found the repair unfinished (the id
-      // stays). An entry with a note only raises the incarnation, and its master knew nothing of the loss.
-      if (note === null && (entry.after === 0 || entry.self.broker === links.self.broker))
-        this.finish(0, noFurtherLosses);
+      const endsRecovery = note === null && (entry.after === 0 || entry.self.broker === links.self.broker);
+      // The time 0 has no effect, because the entry replaces the incarnation that `finish` derives from it. Only the
+      // repair knows the `LogLosses`, and passes them to its own call of `finish` after the last entry.
+      if (endsRecovery) this.finish(0, noFurtherLosses);
       return links.setIdentity(entry.self);
     }
     this.#hasLinkEntries = true;
@@ -170,7 +178,9 @@ export class LinkRecovery {
       // `isTopicBacklog` exempts the queues that keep a topic's messages for subscribers here.
       this.#markQueued(lastUnknown, isTopicBacklog);
       // A receiver normally recognizes a repeated topic message by its number, but not if the receiver was restored
-      // too. So these messages leave as redelivered. Storing that mark needs feature level 6, which `hasOrigin` shows.
+      // too. So the topic messages up to `doubtfulThrough` leave as redelivered. That position can be stored only from
+      // *feature level* 6 on, a version of the formats that all nodes of the cluster must support. The same level
+      // gives streams an origin, so `hasOrigin` serves as the test for it.
       if (this.#state.messages.streams.hasOrigin)
         links.doubtfulThrough = Math.max(links.doubtfulThrough, lastUnknown - 1);
       for (const link of links.bound.keys()) {
@@ -184,16 +194,22 @@ export class LinkRecovery {
     this.#deactivate();
   }
 
-  /** Marks all waiting messages as redelivered, for a log that may have lost the only trace of a delivery. */
+  /**
+   * Marks all waiting messages as redelivered. The repair calls it after the last entry and before `finish`, but only
+   * if the log may have lost the only trace of a delivery, for example with its end.
+   */
   markAllWaiting(): void {
     const { links, copies, proposalSequences } = this.#state;
     this.#markQueued(Infinity, () => false);
     for (const link of links.bound.keys()) this.#markBound(link, Infinity);
     copies.setReturned();
-    // A *proposal sequence* is the numbered commands of one node, and its `registrations` name the queues whose
-    // messages that node's clients may hold. A sequence whose `openSequence` entry is lost has an empty `run`. A new
-    // process of the node does not end it, but only the expiry of its lease. Its registrations are cleared, because
-    // that expiry would mark new messages as redelivered too.
+    // A *proposal sequence* is the numbered commands of one process of a node, and `run` is the id of that process. Its
+    // `registrations` name the queues whose messages the node's clients may hold. These messages count as redelivered
+    // when the node restarts, or when its *lease* expires: the time for which an unreachable node keeps them.
+    //
+    // If the entry that opened a sequence is lost, its node is unknown and its `run` is empty. No restart matches such
+    // a sequence, so its lease would expire later, and mark messages that have arrived after the repair. The old
+    // messages have just been marked, so its registrations can go.
     for (const sequence of proposalSequences.byNode.values())
       if (sequence.run === '') sequence.registrations = new Set();
   }
@@ -232,7 +248,7 @@ export class LinkRecovery {
     const series = this.#state.links.bound.get(link)?.series;
     if (series === undefined || isRemovalSeries(series.id)) return this.#apply(entry);
     // An older version has written this entry without a note, so the numbers of its messages are unknown. The messages
-    // stay in their queues, and are sent again.
+    // stay in their queues, and are sent again. The entry (`applied`) counts as unknown, so that `finish` marks them.
     if (note === null && this.#unknown.size > 0) return void this.#unknown.add(this.#state.applied);
     // `series.last` is above the note's `last` if too many gaps were made, and below it if a `bind` is lost.
     const last = note?.last ?? series.last;

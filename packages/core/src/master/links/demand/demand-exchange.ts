@@ -29,11 +29,23 @@ import type { SourceOutages } from '../topics/source-outages.ts';
  * links, and `handleDemandChange` makes it look again at those of some queues. `creditWatch` notes the queues for which
  * a link may have to grant credit.
  *
- * Invariant: an announcement's interests are proposed before the link's next message, so that a reply to that message
- * finds its subscriber.
+ * `proposals` is the line in which the links' entries wait for the log, including those that store received messages.
+ * `add` runs its callback at once if nothing waits. If something does, or the log refuses the entry, the callback runs
+ * in later turns until the log accepts it. No callback overtakes an earlier one.
+ *
+ * Invariant: an announcement's interests enter `proposals`, and so the log, before the link's next message. A reply to
+ * that message therefore finds its subscriber.
  */
 export class DemandExchange {
-  /** The dispatcher may have messages for links, so another turn is due. Each turn begins by clearing it. */
+  /**
+   * The dispatcher may have messages for links, so another turn is due at once. In each *turn* of the event loop, the
+   * dispatcher runs first (the *flush*). The caller then clears this flag, and calls `updateLocalDemand`,
+   * `applyRemoteDemand` and `useNewCredit`, in that order.
+   *
+   * `useNewCredit` sets the flag if the binder still has a `handleDemandChange` to process. So a change needs no flag
+   * of its own if it happens earlier in the turn, or on a received message, which a turn follows anyway. Setting the
+   * flag as well is harmless, and costs at most one turn.
+   */
   isFlushDue = false;
   readonly #context: LinkContext;
   readonly #forwards: ForwardReader;
@@ -114,7 +126,9 @@ export class DemandExchange {
     } else if (message.type === 'demand') {
       this.#handleAnnouncement(link, message.announcement);
     } else if (message.type === 'hello') {
-      // The neighbour may have given this broker's exclusive consumers their former rank.
+      // `formerClaims` has pairs of a queue and a *claim*, the rank of this broker's exclusive consumer among those of
+      // other brokers. The neighbour remembers them from the last connection, because a new master here does not. The
+      // link has just restored them, so another consumer of these queues may be the exclusive one now.
       const claimed = message.formerClaims?.queues.map(([queue]) => queue) ?? [];
       local.binder.handleDemandChange(claimed);
     }
@@ -141,7 +155,7 @@ export class DemandExchange {
     for (const destination of local.demand.takeChanged()) {
       const before = demand.localDemand(destination);
       const ofClients = local.demand.demandFor(destination);
-      // A *claim* ranks this broker's exclusive consumer of a queue among those of other brokers.
+      // The demand gets a claim, the rank among other brokers, if the clients include an exclusive consumer.
       const want = demand.claims.withClaim(ofClients, destination, local.now());
       demand.setDemand(destination, want);
       creditWatch.markLocalChange(destination);

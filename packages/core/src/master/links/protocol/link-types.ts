@@ -84,7 +84,10 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
 /** `waiting`: for the next connection. `greeting`: for the other side's hello. `paused`: for an operator. */
 export type LinkPhase = 'paused' | 'waiting' | 'connecting' | 'greeting' | 'open';
 
-/** State of a link, for operators. Counts start with the mastership. */
+/**
+ * State of a link, for operators. It covers only the present *mastership*, the period in which this node is the
+ * broker's master, so `handedOver` and `taken` start at 0 after a change of master.
+ */
 export interface LinkDetails {
   readonly name: string;
   readonly state: LinkPhase;

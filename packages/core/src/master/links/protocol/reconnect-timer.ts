@@ -20,7 +20,10 @@ export class ReconnectTimer {
     this.#random = random;
   }
 
-  /** Call it when the connection has lasted long enough. */
+  /**
+   * Returns to the shortest delay. Call it when a connection ends that has lasted at least `msMax`. After a shorter
+   * one, the delay must keep growing, or an unstable link would be retried at once each time.
+   */
   reset(): void {
     this.#attempts = 0;
   }

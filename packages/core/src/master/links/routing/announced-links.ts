@@ -40,7 +40,10 @@ export function noteAnnouncedLinks(
     const exits = [...peers].map((one) => ({ peer: one, filter: passAll.options, ttl }));
     forwards.noteLinkList({ kind: 'inferred', name, host, exits });
   };
-  // The path of each general route that this broker has accepted from the announcement.
+  // The path of each general route that this broker has accepted from the announcement. `set` has a broker's new or
+  // changed routes. `leadsTo` is false if this broker has dropped the route, for example because its path is too long.
+  // A path runs from the neighbour to the route's broker. Its last element is taken from `broker`, because the lookups
+  // below need the id under which the route is stored.
   const paths = brokers.flatMap(({ broker, set }) => {
     const general = set.find(({ destination }) => destination === presence);
     return general && demand.leadsTo(link, broker, presence) ? [[...general.path.slice(0, -1), broker]] : [];

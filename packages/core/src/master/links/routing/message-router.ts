@@ -206,9 +206,19 @@ export class MessageRouter {
   }
 
   /**
-   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. The broker must
-   * have a general route. Until that has arrived, its route for temporary destinations stands in for it
-   * (`findAnyRoute`). The order of preference is:
+   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now.
+   *
+   * Routes arrive over a new link in this order, possibly in several parts:
+   *
+   * - First comes each broker's route for replies, its demand for temporary destinations.
+   * - Then come the remaining routes, broker by broker, with each broker's general route as its last. The neighbour's
+   *   own routes follow those that it passes on, so its demand for a topic may arrive sooner over a detour.
+   *
+   * Guarantee: a neighbour's messages do not begin on a detour only because its announcement is incomplete. Later
+   * messages on the direct link would overtake them. From its route for replies until its general route, the direct
+   * link therefore gets all messages that it passes.
+   *
+   * The order of preference is:
    *
    * 1. The direct link to a neighbour, if the topic's route uses it or the neighbour is still announcing over it.
    * 2. The link of the topic's route, or of the general route if the topic has none.
@@ -221,20 +231,18 @@ export class MessageRouter {
    */
   linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
+    // The general route, or the route for replies while that is missing. Without either, all of the broker's topics
+    // wait, so that those which have a route do not overtake the others.
     const general = this.#demand.findAnyRoute(host, broker);
-    // While a broker's announcement is still arriving, only some of its routes are known. The link waits for `general`,
-    // because the topics of those routes would otherwise overtake the other topics.
     if (general === undefined) return undefined;
     const routes = this.#demand.routesFor(destination);
-    // The demand for temporary destinations is the first route that a broker announces.
-    const firstAnnounced = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
-    const direct = firstAnnounced?.route.path.length === 1 ? this.#links.get(firstAnnounced.link) : undefined;
+    const forReplies = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+    // A path of one broker shows that the broker is a neighbour.
+    const direct = forReplies?.route.path.length === 1 ? this.#links.get(forReplies.link) : undefined;
     if (direct !== undefined) {
-      // The broker is a neighbour. It announces its own routes last, so its demand for a topic may first arrive over a
-      // detour. The direct link is used all the same, because messages that took the detour meanwhile would lose their
-      // order. `isPartial`: the neighbour's general route has not arrived over the direct link yet.
-      const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
-      const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
+      // The direct link has not brought the general route yet: `general` is a detour, or only the route for replies.
+      const isAnnouncing = general.route.path.length > 1 || !isPresence(general.route.destination);
+      const isPreferred = isAnnouncing || routes.some((found) => found.broker === broker && found.link === direct.name);
       if (isPreferred && direct.passes(destination, bytes)) return direct;
     }
     const topicRoute = routes.find((found) => found.broker === broker);

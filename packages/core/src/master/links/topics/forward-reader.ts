@@ -15,13 +15,13 @@ import type { ForwardQueue, MasterForwards, WaitingForward } from './master-forw
 import { OriginTurns } from './origin-turns.ts';
 import { OversizedForwards } from './oversized-forwards.ts';
 
-/** Messages that one link examines in a turn. */
+/** Messages that one link examines in a *turn*, one pass of the master's event loop. */
 const examinedPerTurnMax = 2500;
 /** While a broker catches up with a backlog, one of this many steps is for the other brokers behind its link. */
 const stepsPerCurrent = 4;
 /**
- * A queue has a backlog when its link has not reached its end for this long. The brokers at which its messages were
- * published, their *origins*, then take turns.
+ * A queue has a backlog when its link has not reached its end for this long. The link then serves the brokers at which
+ * the messages were published, their *origins*, in *rotation* (`OriginTurns`).
  */
 const backlogAfterMs = 1000;
 /** Topics that `OriginTurns` may remember beyond twice the queue's messages. */
@@ -32,7 +32,7 @@ export const retryMs = 100;
 type AnyLink = Link<ForwardedMessage>;
 
 /** How one link shares its window among the forward queues, and between them and the ordinary queues. */
-interface Turns {
+interface Sharing {
   /** The link has come this far in the log. A queue whose next message is older has a backlog. */
   frontier: number;
   /** The positions that the link has examined, for `stepsPerCurrent`. */
@@ -60,8 +60,8 @@ interface Copy {
  * What a link does with a message of a forward queue:
  *
  * - `send`: it binds the message.
- * - `skip`: the message takes another link, its lane is held, or it is kept for the former data of a broker that has
- *   returned empty. An event tells the link when that ends.
+ * - `skip`: the message takes another link, its lane is held, or it is kept back. An event tells the link when that
+ *   ends.
  * - `wait`: no link takes the message at present, and each turn asks again.
  * - `oversized`: only its size keeps the message from a link.
  * - `excluded`: filters stop the message on every way, so it is dropped.
@@ -85,15 +85,24 @@ type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
  * topic of 12 for Nice, that *lane* would be held. The link would bind 12 for Lyon alone, and Nice's cursor would skip
  * that topic until the hold ends.
  *
+ * A broker may start without its data, for example because its volume is missing. The messages that have waited for its
+ * old subscriptions are then *kept back* (`replaced.keepsBack`), as are later ones that it does not want now. They stay
+ * in the queue in case the broker returns with its old data.
+ *
  * Invariants:
  *
  * - The messages of one topic and path leave a queue in order, apart from those that are too large.
  * - A cursor that has skipped a topic hears of every event that could let the topic go (`noteChange`).
- * - While ordinary queues wait for the link too, they and the forward queues get its window in turn.
+ * - While ordinary queues wait for the link too, its window alternates between them and the forward queues.
  *
- * A *turn* is one pass of the master's event loop. A cursor's `from` is the first position that its link has not
- * examined. `skip` makes the cursor pass over a topic, `joinsSkipped` adds a message to a skipped topic, and
- * `noteChange` makes the next `review` judge that topic again.
+ * A cursor's `from` is the first position that its link has not examined. The cursor also records what the link skips:
+ *
+ * - `skip` begins a record for the message's `destination` and path. `joinsSkipped` adds a message to such a record,
+ *   and is false if there is none.
+ * - `noteChange` marks the records of a destination, and the next `review` asks about the first message of each.
+ * - A record is normally that of a topic. But the topics that feed one full queue of the receiver are held together, as
+ *   a *shared lane*, and the end of that hold names only the lane. Their record (`isOfSharedLane`) therefore has the
+ *   lane's name as its `destination`, and must not go to `#judge`.
  */
 export class ForwardReader {
   readonly oversized: OversizedForwards;
@@ -101,7 +110,7 @@ export class ForwardReader {
   readonly #forwards: MasterForwards;
   /** By the name of a queue with messages, then by link. */
   #cursors = new Map<string, Map<AnyLink, ForwardCursor>>();
-  readonly #turns = new WeakMap<AnyLink, Turns>();
+  readonly #sharing = new WeakMap<AnyLink, Sharing>();
   /**
    * The sending links and the version of `NetworkLinks`, as of the last turn in which a queue had messages. If either
    * changes, every topic may take another route.
@@ -163,8 +172,12 @@ export class ForwardReader {
 
   /**
    * Binds messages to the link, with one copy for all brokers that are at the same message. Each queue is read in the
-   * order of the log, but the origins of a backlog take turns. Returns the log position before which no message waits
-   * for the link any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
+   * order of the log, except for the rotation of origins. Returns the log position before which no message waits for
+   * the link any more.
+   *
+   * `keepsLogOrder`: no message may go before an older one of another broker or origin. It must be true while
+   * non-stored messages wait for the link. Each of them has one place in the log's order for all brokers, and goes when
+   * the result has passed that place.
    *
    * The result is Infinity if nothing waits or the link does not send, and 0 if the log has accepted nothing.
    */
@@ -185,7 +198,7 @@ export class ForwardReader {
     return firstPositionAfter(0, sources);
   }
 
-  /** Lets the origins of the queue take turns for as long as it has a backlog. */
+  /** Keeps a rotation of origins (`cursor.origins`) for as long as the queue has a backlog. */
   #watchBacklog({ queue, cursor, message }: Source): void {
     cursor.behindSinceMs = message === null ? null : (cursor.behindSinceMs ?? this.#nowMs);
     if (cursor.behindSinceMs === null || this.#nowMs < cursor.behindSinceMs + backlogAfterMs) {
@@ -214,31 +227,32 @@ export class ForwardReader {
    */
   #choose(link: AnyLink, sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
     const { remoteDemand } = this.#context;
-    const turns = this.#turnsOf(link);
+    const sharing = this.#sharingOf(link);
     const hasFreeWindow = (): boolean => link.window.isOpen && link.freeWindow(this.#nowMs) > 0;
     // True if the ordinary queues get the free window this time.
-    const yields = turns.hasServedTopics && hasFreeWindow() && remoteDemand.isAwaited(link.name);
-    if (hasFreeWindow()) turns.hasServedTopics = false;
+    const yields = sharing.hasServedTopics && hasFreeWindow() && remoteDemand.isAwaited(link.name);
+    if (hasFreeWindow()) sharing.hasServedTopics = false;
     const bindings: TopicBinding[] = [];
     for (let left = examinedPerTurnMax; left > 0; left--) {
-      const position = nextPositionOf(sources, turns, keepsLogOrder);
+      const position = nextPositionOf(sources, sharing, keepsLogOrder);
       if (position === Infinity) {
-        turns.frontier = this.#forwards.applied;
+        sharing.frontier = this.#forwards.applied;
         return bindings;
       }
       const at = sourcesOfCopy(link, sources, position);
       const taking = at.filter((source) => this.#takes(link, source));
       if (taking.length > 0 && (yields || !hasFreeWindow())) return bindings;
-      turns.steps++;
+      sharing.steps++;
       if (taking.length > 0) {
         const overtaking = keepsLogOrder ? null : this.#findOvertaking(link, taking, sources);
         bindings.push(this.#reserve(link, overtaking ?? { message: taking[0]!.message!, sources: taking }));
-        turns.hasServedTopics = true;
-        // The message at the cursors has not gone yet, so they stay.
+        sharing.hasServedTopics = true;
+        // The message at the cursors has not gone yet, so they stay. They reach the overtaking one later, and `#takes`
+        // then passes over it.
         if (overtaking !== null) continue;
       }
       // The frontier stays before the position, because after a retry other sources may still be at this message.
-      turns.frontier = Math.max(turns.frontier, position - 1);
+      sharing.frontier = Math.max(sharing.frontier, position - 1);
       for (const source of at) {
         const { queue, cursor } = source;
         cursor.from = Math.max(cursor.from, position + 1);
@@ -250,7 +264,8 @@ export class ForwardReader {
   }
 
   /**
-   * Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none.
+   * Returns the copy that goes before the message at the cursors of `due`, because the rotation prefers its origin;
+   * null: none.
    */
   #findOvertaking(link: AnyLink, due: readonly Source[], all: readonly Source[]): Copy | null {
     // A refused lane first sends its oldest message alone, as the *retry*, and then goes on in small *rounds*. These
@@ -277,9 +292,9 @@ export class ForwardReader {
     return { position, to: sources.map(({ queue }) => queue.broker) };
   }
 
-  #turnsOf(link: AnyLink): Turns {
-    if (!this.#turns.has(link)) this.#turns.set(link, { frontier: 0, steps: 0, hasServedTopics: false });
-    return this.#turns.get(link)!;
+  #sharingOf(link: AnyLink): Sharing {
+    if (!this.#sharing.has(link)) this.#sharing.set(link, { frontier: 0, steps: 0, hasServedTopics: false });
+    return this.#sharing.get(link)!;
   }
 
   /**
@@ -343,16 +358,17 @@ export class ForwardReader {
     const byLink = this.#cursors.get(queue.name)!;
     const known = byLink.get(link);
     const keptThrough = this.#forwards.kept.get(queue.name)?.through ?? 0;
-    // The messages up to `keptThrough` are kept for a broker's former data. If that changes, the link reads anew.
+    // The messages up to `keptThrough` have waited for the broker's old data. If that changes, the link reads anew.
     const cursor = known?.keptThrough === keptThrough ? known : new ForwardCursor(keptThrough);
     byLink.set(link, cursor);
     const isLaneHeld = ({ destination }: SkippedForward): boolean =>
       link.lanes.isLaneHeld({ destination, addressee: queue.broker });
-    // The callback returns true if the topic stays skipped.
+    // True keeps the record. False deletes it and moves the cursor back to its first message. That sends nothing yet:
+    // `#takes` judges the messages again, and may record them anew.
     cursor.review(queue.firstPosition, (message) => {
       if (message.isOfSharedLane) return isLaneHeld(message);
       const verdict = this.#judge(link, queue, message);
-      // The end of that hold will name the lane and not the topic, so the cursor must record these messages anew.
+      // A shared lane holds this topic now, so the topic's record must give way to one under the lane's name.
       if (verdict === 'skip' && inHeldSharedLane(link, queue.broker, message) !== null) return false;
       if (verdict === 'wait') cursor.noteChange(message.destination);
       return verdict === 'skip' || verdict === 'wait';
@@ -366,10 +382,19 @@ export class ForwardReader {
     return { queue, cursor, message: this.#forwards.next(queue.name, cursor.from), excluded: [] };
   }
 
-  /** Whether the link sends the source's message. If not, the cursor or the source records the reason. */
+  /**
+   * Whether the link sends the source's message. It does not in these cases, of which the first that fits applies:
+   *
+   * 1. The message is leaving, chosen, or known to be too large. The cursor needs no record.
+   * 2. Its topic and path have a record. It joins that, so that it overtakes none of those messages.
+   * 3. The verdict is `skip`, and a shared lane holds it. It is recorded under the lane's name.
+   * 4. The verdict is not `send`. The cursor records `skip` and `wait` under the topic, and marks `wait` for the next
+   *    `review`. The other verdicts go to `oversized` and `excluded`.
+   */
   #takes(link: AnyLink, { queue, cursor, message: found, excluded }: Source): boolean {
     const message = found!;
-    // `isLeaving`: it has expired, or is being bound or deleted. `isChosen`: the link has taken it in this turn.
+    // `isLeaving`: it has expired, or is being bound or deleted. `isChosen` prevents a second send of a message that
+    // has overtaken, from `#reserve` until the end of this `read`. By then its binding is proposed, so it `isLeaving`.
     if (message.isLeaving || cursor.origins?.isChosen(message) === true) return false;
     if (this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
     const verdict = this.#judge(link, queue, message);
@@ -414,10 +439,7 @@ export class ForwardReader {
   }
 }
 
-/**
- * Returns the cursor's record of a message that a shared lane holds; null: no such lane holds it. A *shared lane* has
- * all topics that feed one full queue of the receiver.
- */
+/** Returns the message under the name of the shared lane that holds it; null: no such lane holds it. */
 function inHeldSharedLane({ lanes }: AnyLink, broker: string, message: WaitingForward): SkippedForward | null {
   const lane = lanes.findHeldShared(message.destination, broker);
   return lane === undefined ? null : { ...message, destination: lane.destination, isOfSharedLane: true };
@@ -435,7 +457,7 @@ function firstPositionAfter(position: number, sources: readonly Source[]): numbe
  * Returns the position of the next message to examine. Usually that is the oldest message, so that a broker with a
  * backlog catches up, and then shares copies again. One step in `stepsPerCurrent` is for the brokers without a backlog.
  */
-function nextPositionOf(sources: readonly Source[], { steps, frontier }: Turns, keepsLogOrder: boolean): number {
+function nextPositionOf(sources: readonly Source[], { steps, frontier }: Sharing, keepsLogOrder: boolean): number {
   const isForCurrent = !keepsLogOrder && steps % stepsPerCurrent === 0;
   const current = isForCurrent ? firstPositionAfter(frontier, sources) : Infinity;
   return current === Infinity ? firstPositionAfter(0, sources) : current;
