@@ -2,7 +2,7 @@
 // Only this file knows how the kinds map to that form. A new kind needs a feature level, because earlier versions
 // would read it as the binding of a queue.
 
-import { chosenNameOf, decodeText, encodeText, inHostOf } from '@lockstep/kernel';
+import { chosenNameOf, inHostOf } from '@lockstep/kernel';
 import { noConsumerAttributes } from './consumer-attributes.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
 import type { Declaration, DeclaringScope } from './declarations.ts';
@@ -63,12 +63,11 @@ export function encodeDeclaration(declaration: Declaration): EncodedDeclaration 
       return { key: streamKey(queue), topic: streamPrefix, selector, notFrom };
     }
     case 'durable-owner': {
-      // JSON can hold half a surrogate pair, for which `encodeURIComponent` throws.
-      const login = decodeText(encodeText(declaration.login));
+      const login = toWellFormed(declaration.login);
       return { key: ownerPrefix + encodeURIComponent(login) + queue, topic: queue, selector: '', notFrom: login };
     }
     case 'temporary': {
-      const login = decodeText(encodeText(declaration.login));
+      const login = toWellFormed(declaration.login);
       const key = temporaryKey(login, inHostOf(queue, chosenNameOf(queue) ?? ''));
       return { key, topic: temporaryPrefix, selector: queue, notFrom: `${declaration.owner}\n${login}` };
     }
@@ -141,9 +140,14 @@ export function streamKey(queue: string): string {
   return streamPrefix + queue;
 }
 
+/** JSON can hold half a surrogate pair, for which `encodeURIComponent` throws. UTF-8 stores it as U+FFFD too. */
+function toWellFormed(login: string): string {
+  return login.replace(/\p{Surrogate}/gu, '\ufffd');
+}
+
 /** `chosen`: the chosen name, in its virtual host. The login is part of the key, so no user can take another's names. */
 export function temporaryKey(login: string, chosen: string): string {
-  return temporaryPrefix + encodeURIComponent(login.replace(/\p{Surrogate}/gu, '\ufffd')) + chosen;
+  return temporaryPrefix + encodeURIComponent(toWellFormed(login)) + chosen;
 }
 
 /** True for the key of a declaration that does not define its queue. Such a key is not a destination. */

@@ -8,8 +8,8 @@ import type { BrokerDemand, DemandAnnouncement } from '@lockstep/core';
  * `pattern.overlaps(x)` whether the two have any destination in common. They differ only if `x` is a pattern: demand
  * for /queue/a overlaps /queue/*, but does not cover it.
  *
- * `covers` answers who wants every message of `x` (`namesFor`, `brokersFor`). `overlaps` answers whom a subscription to
- * `x` must serve, which includes those that want only a part of it (`selectorFor`, `creditFor`).
+ * `namesFor` and `brokersFor` use `covers`, which finds the demand for every message of `x`. `selectorFor` and
+ * `creditFor` use `overlaps`, which also finds the demand for only some of them.
  */
 interface Wanted {
   readonly pattern: DestinationPattern;

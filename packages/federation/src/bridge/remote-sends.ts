@@ -113,7 +113,7 @@ class Destination<M> {
     this.name = name;
   }
 
-  /** Whether the link should hand over no more messages for now. */
+  /** Whether the link must stop handing over messages at `nowMs`. */
   isClosed(nowMs: number): boolean {
     return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.refuses(0, nowMs);
   }

@@ -103,7 +103,7 @@ export class LinkRunner {
         this.#connections.connect(name);
         break;
       case 'close':
-        // What is ready still goes out before the connection ends.
+        // The link sends its pending messages before the connection ends.
         this.sendPending(name);
         outboxes.get(name)!.clear();
         this.#connections.close(name, action.reason);

@@ -209,7 +209,7 @@ export class NetworkDemand {
     this.#ended.delete(earliest);
     this.#localRoutes.delete(earliest);
     this.#markChanged(this.options.broker, earliest);
-    // The end is no longer announced by name, so a general route with a later stamp must end the interest.
+    // This broker has forgotten the ended route, so a general route with a later stamp must end the interest.
     if (wasDurable && compareStamps(since, this.#presenceSince) > 0) this.#renewPresence();
   }
 
