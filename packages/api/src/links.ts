@@ -50,6 +50,7 @@ export type LinkDone = Answer<typeof linkDoneSchema>;
 export const backlogSchema = z
   .object({
     broker: z.string().describe('The broker that cannot be reached'),
+    localHost: z.string().exactOptional().describe('The virtual host of its link here; absent: the default one'),
     isReplaced: z
       .boolean()
       .exactOptional()

@@ -21,9 +21,9 @@ export function hasHosts(): boolean {
 
 /**
  * The paths of the API that get no `host`. Settings belong to the broker, and their entries name their own host. For
- * the alarms, `alarmsFeed` chooses the host.
+ * the alarms, `alarmsFeed` chooses the host. The list of backlogs has all hosts, and each row names its own.
  */
-const withoutHost = /^api\/(?:openapi|v1\/(?:settings|hosts|alarms))/;
+const withoutHost = /^api\/(?:openapi|v1\/(?:settings|hosts|alarms|backlogs))/;
 
 /** Adds the current host to a path of the API. */
 export function withHost(path: string): string {

@@ -185,7 +185,9 @@ export type { RemoteInterest } from './links/remote-interests.ts';
 export { compareSeries, receivedSeriesKey } from './links/series-id.ts';
 export type { SeriesId } from './links/series-id.ts';
 export type { Transfer } from './links/transfer-history.ts';
+export { emptyBacklog } from './master/links/backlogs.ts';
 export type { RemoteBacklog } from './master/links/backlogs.ts';
+export { forwardQueueIn } from './master/links/routing/replaced-brokers.ts';
 export type {
   BrokerLink,
   BrokerLinksOptions,

@@ -55,7 +55,7 @@ export { comparedAtOnceMax } from './admin/comparison-service.ts';
 export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-types.ts';
 export { readLines } from './export/decode-file.ts';
 export { networkTtlOf } from './links/link-options.ts';
-export { describeReplaced } from './links/link-views.ts';
+export { brokerArguments, describeBroker, describeReplaced } from './links/link-views.ts';
 export type { DiscardOutcome, HandOverOutcome, LinkOutcome } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';
 export type { LinkedExchange, LinkPeer, LinkSettings } from './links/link-settings.ts';

@@ -239,11 +239,37 @@ t.test('the backlog of a broker that is away is shown and discarded apart from t
   await tenants.pass(500);
   const { services, broker } = tenants.node('hub');
   t.match(services.nodeLinks.awayBacklogs, [{ broker: 'rome', durableSubscriptions: 1, messages: 1 }]);
-  services.nodeLinks.discardBacklog('rome');
+  services.nodeLinks.discardBacklog('rome', 'shop');
   await tenants.pass(500);
   const { interests } = broker.replica.state.links;
   const forwards = [...broker.replica.linkRecovery.topicMessages()];
   t.same([hosts.map((host) => interests.brokersFor(`/topic@${host}/t`)), forwards.length], [[[], ['rome']], 0]);
+});
+
+t.test('a discard hits one of two brokers with the same id, and no more messages than were confirmed', async (t) => {
+  const tenants = await Tenants.start(...hosts);
+  for (const tenant of hosts) {
+    const subscriber = await tenants.connect(tenant, operator, { 'client-id': 'c' });
+    subscriber.send('SUBSCRIBE', { id: '1', destination: '/topic/t', 'activemq.subscriptionName': 'n' });
+  }
+  await tenants.pass(2000);
+  for (const tenant of hosts) tenants.kill(tenant);
+  await tenants.pass(20_000);
+  for (const host of hosts) (await tenants.connect('hub', host, { host })).send('SEND', { destination: '/topic/t' });
+  await tenants.pass(500);
+  const { backlogs } = tenants.node('hub').services;
+  const discard = async (host?: string, messagesMax?: number): Promise<unknown> => {
+    const outcome = backlogs.discard('rome', host, messagesMax);
+    await tenants.pass(500);
+    return outcome;
+  };
+  t.match(await discard(), { why: 'not-found', reason: /use --host \w+ or --host \w+$/ });
+  t.match(await discard('shop', 0), { why: 'outdated' });
+  t.same(await discard('shop', 1), { done: true, messages: 1 });
+  t.match(backlogs.local, {
+    length: 1,
+    0: { broker: 'rome', localHost: 'blog', durableSubscriptions: 1, messages: 1 },
+  });
 });
 
 t.test('a link can change its host, and change it back', async (t) => {

@@ -36,19 +36,21 @@ const discard = {
   querystring: inputOf({
     messages: numberFrom(0, Number.MAX_SAFE_INTEGER, 'Refuse the request (409) if more messages wait').optional(),
   }),
-  params: inputOf({ broker: z.string().describe('Id of the broker in the list') }),
+  params: inputOf({ broker: z.string().describe('Id of the broker in the list; `?host=` names its `localHost`') }),
   answers: { 200: queueAdminDone },
 };
 
 const handOver = {
   summary: 'Give a broker that has lost its data the kept messages of the topics that it durably wants now',
-  params: inputOf({ broker: z.string().describe('Id of the broker in the list') }),
+  params: inputOf({ broker: z.string().describe('Id of the broker in the list; `?host=` names its `localHost`') }),
   answers: { 200: handOverDoneSchema },
 };
 
 const discardOversized = {
   summary: 'Delete the messages of topics that are too large to reach a linked broker',
-  params: inputOf({ broker: z.string().describe('Id of the broker in the alarm link-refused') }),
+  params: inputOf({
+    broker: z.string().describe('Id of the broker in the alarm link-refused; `?host=` names the virtual host'),
+  }),
   answers: { 200: queueAdminDone },
 };
 
@@ -71,16 +73,16 @@ export function addLinkRoutes(server: TypedServer): void {
     return backlogs === null ? reply.code(503).send(noMaster('linked brokers')) : reply.send(backlogs);
   });
 
-  server.post('/api/v1/backlogs/:broker/hand-over', { schema: handOver }, async ({ params: { broker }, node }, reply) =>
-    sendOutcome(reply, await node.services.backlogs.handOver(broker), 409),
+  server.post('/api/v1/backlogs/:broker/hand-over', { schema: handOver }, async ({ params, namedHost, node }, reply) =>
+    sendOutcome(reply, await node.services.backlogs.handOver(params.broker, namedHost), 409),
   );
-  server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, query, node }, reply) =>
-    sendOutcome(reply, await node.services.backlogs.discard(broker, query.messages), 409),
+  server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params, namedHost, query, node }, reply) =>
+    sendOutcome(reply, await node.services.backlogs.discard(params.broker, namedHost, query.messages), 409),
   );
   server.delete(
     '/api/v1/backlogs/:broker/oversized',
     { schema: discardOversized },
-    async ({ params: { broker }, node }, reply) =>
-      sendOutcome(reply, await node.services.backlogs.discardOversized(broker), 409),
+    async ({ params, namedHost, node }, reply) =>
+      sendOutcome(reply, await node.services.backlogs.discardOversized(params.broker, namedHost), 409),
   );
 }

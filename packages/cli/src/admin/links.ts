@@ -1,6 +1,14 @@
 import type { HandOverDone, LinkDone, LinkView, QueueAdminDone, RemoteBacklogView } from '@lockstep/api';
-import { hasPrefix } from '@lockstep/kernel';
-import { describeReplaced, formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
+import { defaultHost, hasPrefix } from '@lockstep/kernel';
+import {
+  brokerArguments,
+  describeBroker,
+  describeReplaced,
+  formatByteCount,
+  formatDuration,
+  formatQuantity,
+  formatTimestamp,
+} from '@lockstep/node';
 import { CommandError, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
@@ -37,10 +45,11 @@ export function showLinks(
   return [table, ...links.flatMap((link) => drainLines(link, nowMs)), ...obstacles, ...away].join('\n');
 }
 
-function queueLines({ broker, queueMessages }: RemoteBacklogView): readonly string[] {
+function queueLines(backlog: RemoteBacklogView): readonly string[] {
+  const { queueMessages } = backlog;
   if (queueMessages === undefined) return [];
   const waiting = `${formatQuantity(queueMessages, 'message')} of queues ${queueMessages === 1 ? 'waits' : 'wait'} for its consumers`;
-  return [`broker ${broker} can't be reached: ${waiting}`];
+  return [`${describeBroker(backlog)} can't be reached: ${waiting}`];
 }
 
 function topicLines(backlog: RemoteBacklogView, nowMs: number): readonly string[] {
@@ -48,18 +57,18 @@ function topicLines(backlog: RemoteBacklogView, nowMs: number): readonly string[
 }
 
 function backlogLine(backlog: RemoteBacklogView, nowMs: number): string {
-  const { broker, durableSubscriptions, messages, bytes, sinceMs } = backlog;
+  const { durableSubscriptions, messages, bytes, sinceMs } = backlog;
   if (backlog.isReplaced === true) {
     const replaced = describeReplaced(backlog);
     return `${replaced.reason}: ${replaced.remedy}`;
   }
-  const remedy = `if it never returns, delete them with \`lockstep links discard ${broker}\``;
+  const remedy = `if it never returns, delete them with \`lockstep links discard ${brokerArguments(backlog)}\``;
   const subscriptions = formatQuantity(durableSubscriptions, 'durable subscription');
-  if (messages === 0) return `broker ${broker} can't be reached, and has ${subscriptions} here; ${remedy}`;
+  if (messages === 0) return `${describeBroker(backlog)} can't be reached, and has ${subscriptions} here; ${remedy}`;
   const since =
     sinceMs === null ? '' : ` since ${formatTimestamp(sinceMs)} (${formatDuration(Math.max(0, nowMs - sinceMs))})`;
   const waiting = `${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) ${messages === 1 ? 'has' : 'have'} waited for its subscribers${since}`;
-  return `broker ${broker} can't be reached: ${waiting}; ${remedy}`;
+  return `${describeBroker(backlog)} can't be reached: ${waiting}; ${remedy}`;
 }
 
 /** Progress of queues that are drained from the other broker. */
@@ -96,7 +105,7 @@ export async function discardBacklog(
   const path = `/api/v1/backlogs/${encodeURIComponent(broker)}${flags.oversized === true ? '/oversized' : ''}`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'DELETE', path)) as QueueAdminDone;
   const ended = flags.oversized === true ? '' : ', and its subscriptions here have ended';
-  const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted${ended}`;
+  const deleted = `${formatQuantity(outcome.messages, 'message')} for ${describeBroker({ broker, localHost: flags.host ?? defaultHost })} ${outcome.messages === 1 ? 'is' : 'are'} deleted${ended}`;
   printText(flags.json === true ? jsonText(outcome) : deleted);
 }
 

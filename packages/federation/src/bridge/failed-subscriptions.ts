@@ -11,18 +11,23 @@ interface Failure {
   readonly pauseMs: number;
   readonly untilMs: number;
   readonly failedMs: number;
+  /** The last error. */
+  reason: string;
 }
 
 /** The destinations to which a bridge could not subscribe. Each pauses for a time that doubles with each failure. */
 export class FailedSubscriptions {
   readonly #failures = new Map<string, Failure>();
 
-  noteFailure(destination: string, nowMs: number): void {
+  noteFailure(destination: string, reason: string, nowMs: number): void {
     const before = this.#failures.get(destination);
     // A further failure within the pause does not lengthen it.
-    if (before !== undefined && before.untilMs > nowMs) return;
+    if (before !== undefined && before.untilMs > nowMs) {
+      before.reason = reason;
+      return;
+    }
     const ms = Math.max(pauseMs, Math.min((before?.pauseMs ?? 0) * 2, pauseMsMax));
-    this.#failures.set(destination, { pauseMs: ms, untilMs: nowMs + ms, failedMs: nowMs });
+    this.#failures.set(destination, { pauseMs: ms, untilMs: nowMs + ms, failedMs: nowMs, reason });
   }
 
   noteSuccess(destination: string): void {
@@ -49,7 +54,8 @@ export class FailedSubscriptions {
   }
 
   /** Lists the destinations that still fail. */
-  list(nowMs: number): readonly string[] {
-    return [...this.#failures].filter(([, { untilMs }]) => untilMs + staleMs > nowMs).map(([name]) => name);
+  list(nowMs: number): readonly { readonly destination: string; readonly reason: string }[] {
+    const recent = [...this.#failures].filter(([, { untilMs }]) => untilMs + staleMs > nowMs);
+    return recent.map(([destination, { reason }]) => ({ destination, reason }));
   }
 }

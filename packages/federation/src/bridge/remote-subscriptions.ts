@@ -150,8 +150,6 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
    * `review` forgets old failures, and returns when it is due again.
    */
   readonly #failed = new FailedSubscriptions();
-  /** By destination: the last error. Each destination in `#failed` has an entry. */
-  readonly #failureReasons = new Map<string, string>();
   #wanted: ReadonlyMap<string, WantedSubscription> = new Map();
   /** The subscriptions may differ from `#wanted`, so the next `flush` compares them. */
   #isStale = false;
@@ -180,8 +178,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       if (refusal !== null && [...this.#wanted.keys()].some((name) => covers(name, destination)))
         found.push({ destination, kind: 'full', cause: refusal.message });
     }
-    for (const destination of this.#failed.list(nowMs))
-      found.push({ destination, kind: 'not-subscribed', cause: this.#failureReasons.get(destination)! });
+    for (const { destination, reason } of this.#failed.list(nowMs))
+      found.push({ destination, kind: 'not-subscribed', cause: reason });
     return found;
   }
 
@@ -418,8 +416,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   #fail({ destination }: Subscription<M>, reason: string, nowMs: number): void {
-    this.#failed.noteFailure(destination, nowMs);
-    this.#failureReasons.set(destination, reason);
+    this.#failed.noteFailure(destination, reason, nowMs);
     this.#reviewMs = Math.min(this.#reviewMs, this.#failed.review(nowMs));
   }
 

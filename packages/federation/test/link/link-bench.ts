@@ -48,6 +48,7 @@ export class Side {
         received: (lane) => state.received.get(lane)?.progress,
         isWanted: ({ destination }) => this.demand.routesFor(destination).length > 0,
         latestIncarnation: () => state.series?.peer.incarnation ?? 0,
+        isOfTopic: () => true,
         refusalFor: () => this.refuses,
         sharedRefusals: () => [],
         receiverCapacities: () => [

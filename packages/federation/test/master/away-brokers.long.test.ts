@@ -4,6 +4,9 @@ import t from 'tap';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 
+/** The kind of a command about links, which is its third byte. */
+const rerouteKind = 4;
+
 function subscribeDurably(site: Site, session: string, destination: string): void {
   site.ask({
     type: 'subscribe',
@@ -44,7 +47,7 @@ t.test('messages for a broker that is away are shown and can be deleted, in each
     const bytes = 5000 * 'n:held\nheld'.length;
     t.same(a.links!.awayBacklogs, [{ broker: 'b', durableSubscriptions: 1, messages: 5000, bytes }], how);
     t.equal(a.records.size, 5000);
-    a.links!.discardBacklog('b');
+    a.links!.discardBacklog('b', '/');
     a.publish('/topic/t', 'in flight');
     net.run();
     t.same(a.links!.awayBacklogs, []);
@@ -75,10 +78,36 @@ t.test('messages in transfer to a broker that is away are deleted as well, once 
   net.break('b-a', null);
   net.run();
   t.match([a.links!.details, a.links!.awayBacklogs], [[{ bound: 100 }], [{ messages: 200 }]]);
-  a.links!.discardBacklog('b');
+  a.links!.discardBacklog('b', '/');
   net.run();
   t.same(a.links!.awayBacklogs, []);
   t.equal(a.records.size, 100);
+  a.links!.release('b-a');
+  net.run();
+  t.same([a.links!.awayBacklogs, a.records.size], [[], 0]);
+  t.end();
+});
+
+t.test('a discard that the log refuses in part deletes nothing, and can be repeated', (t) => {
+  const net = new Net('a', 'b');
+  net.link('b', 'a');
+  const a = net.at('a');
+  subscribeDurably(net.at('b'), 's', '/topic/t');
+  net.run();
+  net.at('b').isStopped = true;
+  a.publish('/topic/t', 'm');
+  net.run();
+  net.down.add('b-a');
+  net.break('b-a', null);
+  net.run();
+  const propose = a.log.propose.bind(a.log);
+  a.log.propose = (commands) => (commands[0]![2] === rerouteKind ? null : propose(commands));
+  t.notOk(a.links!.discardBacklog('b', '/'));
+  a.log.propose = propose;
+  net.run();
+  t.match(a.links!.awayBacklogs, [{ durableSubscriptions: 1 }]);
+  t.ok(a.links!.discardBacklog('b', '/'));
+  net.run();
   a.links!.release('b-a');
   net.run();
   t.same([a.links!.awayBacklogs, a.records.size], [[], 0]);

@@ -163,3 +163,23 @@ t.test('a broker keeps its incarnation if another one claims to know an impossib
   t.same(net.at('a').broker.replica.state.links.self, self);
   t.end();
 });
+
+t.test('a second hello ends the connection', (t) => {
+  const net = pair();
+  net.tamper = (from, said) => (from.name === 'b' && said.type === 'hello' ? [said, { ...said, broker: 'c' }] : [said]);
+  net.break('a-b', null);
+  net.run();
+  t.equal(net.at('a').links!.details[0]!.lastError?.reason, faultTexts.protocol);
+  t.end();
+});
+
+t.test('a message of a queue without a number ends the connection, and is not stored', (t) => {
+  const net = pair();
+  net.tamper = (_, said) => [
+    said.type === 'handOver' ? { type: 'pass', creditKey: null, message: said.message } : said,
+  ];
+  net.at('a').publish('/queue/q', '1');
+  net.run();
+  t.same([net.at('b').links!.details[0]!.lastError?.reason, deliveriesOf(net)], [faultTexts.protocol, []]);
+  t.end();
+});

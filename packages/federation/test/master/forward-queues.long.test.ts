@@ -354,7 +354,7 @@ t.test('a backlog of an earlier version gets accounts and filters', async (t) =>
   t.notMatch(snapshot, queue, 'that version can read the snapshot');
   a.replace();
   net.run();
-  t.same([bodiesAt(b), depthAt(a), a.links!.discardBacklog('b')], ['1', 2, false]);
+  t.same([bodiesAt(b), depthAt(a), a.links!.discardBacklog('b', '/')], ['1', 2, false]);
   a.log.isOld = false;
   mend(net);
   t.same([bodiesAt(b), imbalancesAt(a), a.records.size], ['1 2', [], 0]);

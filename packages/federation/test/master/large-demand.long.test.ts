@@ -154,7 +154,7 @@ t.test('a broker whose backlog is discarded during its announcement keeps all it
   for (const [i, topic] of topics.entries()) net.at('b').subscribeDurably(`s${i}`, topic, `s${i}`);
   net.run(300);
   t.match(a.links!.awayBacklogs, [{ broker: 'b' }]);
-  t.ok(a.links!.discardBacklog('b'));
+  t.ok(a.links!.discardBacklog('b', '/'));
   net.run(1000);
   for (const topic of topics) a.publish(topic, 'x');
   net.run();

@@ -167,3 +167,24 @@ t.test('a group waits for its busy consumer behind a link that has credit for an
   t.same(delivered(net), ['b: 2']);
   t.end();
 });
+
+t.test('a group goes on waiting for its link if the new master rejects the announcement', (t) => {
+  const net = chain('a', 'b');
+  join(net, 'b', 'far', 10);
+  send(net, 'a', '1', 'g');
+  join(net, 'a', 'near', 10);
+  const laterIncarnation = Number.MAX_SAFE_INTEGER;
+  // The link closes, and the next message of that connection completes the announcement.
+  net.tamper = (from, said) => {
+    if (from.name !== 'b' || said.type !== 'hello') return [said];
+    const series = { broker: 'b', link: 'b-a', incarnation: 1, opened: 1 };
+    const announcement = { isComplete: true, brokers: [] };
+    return [said, { type: 'begin', series, laterIncarnation }, { type: 'demand', announcement }];
+  };
+  net.at('a').changeMaster(false);
+  send(net, 'a', '2', 'g');
+  net.tamper = (_, said) => [said];
+  net.run(3000);
+  t.same(delivered(net), ['b: 12']);
+  t.end();
+});

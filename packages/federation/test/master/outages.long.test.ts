@@ -374,7 +374,7 @@ t.test('a discard ends what is kept for a former cluster, and nothing of the new
   b.subscribeDurably('new', '/topic/t', 'd');
   net.run();
   hub.publish('/topic/t', 'during');
-  t.ok(hub.links!.discardBacklog('b'));
+  t.ok(hub.links!.discardBacklog('b', '/'));
   net.run();
   t.same([hub.links!.awayBacklogs, hub.forwardCount, bodiesOf(b)], [[], 0, ['during']]);
   t.same(hub.broker.replica.state.links.brokersFor('/topic/u'), []);
@@ -395,12 +395,12 @@ t.test('a new cluster is handed the kept messages that it durably wants, and no 
   startEmpty(b);
   b.subscribe('watcher', '/topic/u');
   net.run(5000);
-  t.equal(hub.links!.handOverBacklog('b'), 0);
+  t.equal(hub.links!.handOverBacklog('b', '/'), 0);
   b.subscribeDurably('new', '/topic/t', 'd');
   net.run();
   for (const topic of 'tu') hub.publish(`/topic/${topic}`, `${topic}1`);
   net.run();
-  t.equal(hub.links!.handOverBacklog('b'), 1);
+  t.equal(hub.links!.handOverBacklog('b', '/'), 1);
   net.run();
   hub.publish('/topic/u', 'u2');
   net.run();
@@ -408,7 +408,7 @@ t.test('a new cluster is handed the kept messages that it durably wants, and no 
   t.match(hub.links!.awayBacklogs, [{ broker: 'b', messages: 1, isReplaced: true }]);
 
   const x = net.at('x');
-  x.links!.handOverBacklog('b');
+  x.links!.handOverBacklog('b', '/');
   net.run();
   t.same([bodiesOf(b).at(-1), x.links!.awayBacklogs], ['x0', []], 'nothing is left at the other sender');
   t.same([hub.links!.endedSubscriptions, x.links!.endedSubscriptions], [[], []]);

@@ -113,7 +113,7 @@ t.test('the filter applies to a durable subscription until that is discarded', a
   a.publish('/topic/private.x', 'private');
   net.run();
   t.same([tracesAt(a), a.forwardCount], [[true, true], 0]);
-  a.links!.discardBacklog('b');
+  a.links!.discardBacklog('b', '/');
   net.run(1500);
   t.same(tracesAt(a), [false, false]);
 });

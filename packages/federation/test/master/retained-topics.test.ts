@@ -133,7 +133,7 @@ t.test("a message beyond the link's messageBytes holds up no others, and can be 
   a.links!.notify('a-b', { type: 'pause' });
   a.publish('/topic/x.y', '4');
   net.run(20);
-  t.equal(a.links!.discardOversized('b'), 1);
+  t.equal(a.links!.discardOversized('b', '/'), 1);
   net.run();
   a.links!.notify('a-b', { type: 'resume' });
   net.run();

@@ -65,7 +65,7 @@ t.test('a discarded interest does not return from the brokers that have learned 
   net.at('away').subscribeDurably('s', topic, 'n');
   net.run();
   cut(net, 'away-hub');
-  hub.links!.discardBacklog('away');
+  hub.links!.discardBacklog('away', '/');
   net.run();
   for (const site of [hub, other]) site.replace();
   net.run(2500);
@@ -84,7 +84,7 @@ for (const isConnected of [true, false])
     net.run(2500);
     if (!isConnected) cut(net, 'new-hub');
     t.same(wanted(), [[topic], [topic]]);
-    net.at('hub').links!.discardBacklog('away');
+    net.at('hub').links!.discardBacklog('away', '/');
     heal(net, 'new-hub');
     t.same(wanted(), [[], []]);
   });
@@ -109,7 +109,7 @@ t.test('two neighbours of a lost broker can discard it one after the other', asy
   net.run();
   for (const link of ['away-a', 'away-b']) cut(net, link);
   for (const name of ['a', 'b']) {
-    net.at(name).links!.discardBacklog('away');
+    net.at(name).links!.discardBacklog('away', '/');
     net.run();
   }
   t.same([wantedAt(net.at('a'), 'away'), wantedAt(net.at('b'), 'away')], [[], []]);

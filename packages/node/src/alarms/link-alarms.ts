@@ -1,12 +1,12 @@
 import type { LinkView } from '@lockstep/api';
 import type { EndedSubscriptions, LinkOverflow, LinkRefusal, OversizedMessages, RemoteBacklog } from '@lockstep/core';
 import { faultTexts } from '@lockstep/core';
-import { isForwardQueue, isTopic } from '@lockstep/kernel';
+import { defaultHost, hostMarkOf, hostOf, hostOption, isForwardQueue, isTopic } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
-import { describeRefusal, describeReplaced } from '../links/link-views.ts';
+import { brokerArguments, describeBroker, describeRefusal, describeReplaced } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** A link may be down this long without an alarm, which covers a fail-over of the other broker. */
@@ -59,17 +59,23 @@ export function backlogAlarms(backlogs: readonly RemoteBacklog[]): readonly Alar
 }
 
 function replacedAlarm(backlog: RemoteBacklog): AlarmCondition {
-  return { code: 'broker-away', severity: 'warning', about: backlog.broker, ...describeReplaced(backlog) };
+  return { code: 'broker-away', severity: 'warning', about: subjectOf(backlog), ...describeReplaced(backlog) };
 }
 
-function awayAlarm({ broker, messages, bytes }: RemoteBacklog): AlarmCondition {
+/** Brokers of one id in different virtual hosts have an alarm each. */
+function subjectOf({ broker, localHost = defaultHost }: RemoteBacklog): string {
+  return broker + hostMarkOf(localHost);
+}
+
+function awayAlarm(backlog: RemoteBacklog): AlarmCondition {
+  const { messages, bytes } = backlog;
   return {
     code: 'broker-away',
     severity: 'warning',
-    about: broker,
+    about: subjectOf(backlog),
     afterMs: awayMs,
-    reason: `${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for subscribers of broker ${broker} ${messages === 1 ? 'waits' : 'wait'}, and that broker can't be reached`,
-    remedy: `start the broker, or repair the links to it; if it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}\``,
+    reason: `${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for subscribers of ${describeBroker(backlog)} ${messages === 1 ? 'waits' : 'wait'}, and that broker can't be reached`,
+    remedy: `start the broker, or repair the links to it; if it never returns, delete its messages and subscriptions with \`lockstep links discard ${brokerArguments(backlog)}\``,
   };
 }
 
@@ -116,7 +122,7 @@ export function oversizeAlarms(oversized: readonly OversizedMessages[]): readonl
     reason: `${formatQuantity(messages, 'message')} of ${destination} (up to ${formatByteCount(bytesMax)}) ${messages === 1 ? 'is' : 'are'} too large to reach broker ${broker}: such messages stay here, and later ones overtake them`,
     remedy: !isTopic(destination)
       ? `raise \`limits.bodyBytes\` on that broker, and the link tries again within a minute. Or consume or delete the messages here`
-      : `raise \`limits.bodyBytes\` on the next broker, or \`messageBytes\` of the link, which tries again by itself. Or delete the messages with \`lockstep links discard ${broker} --oversized\``,
+      : `raise \`limits.bodyBytes\` on the next broker, or \`messageBytes\` of the link, which tries again by itself. Or delete the messages with \`lockstep links discard ${broker}${hostOption(hostOf(destination))} --oversized\``,
   }));
 }
 

@@ -1,4 +1,4 @@
-import { bareName, defaultHost, hostOf } from '@lockstep/kernel';
+import { bareName, defaultHost, hostOf, hostOption } from '@lockstep/kernel';
 import type { DispatchDetails, LinkRefusal, Replica } from '@lockstep/core';
 
 import { describeObstacle } from '../links/link-obstacle.ts';
@@ -95,7 +95,9 @@ export function refusalReasons({ links, nowMs }: ExplainInput, isShown: (one: Li
 export function forwardReasons(queue: string, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const broker = bareName(queue);
   const [route] = input.links.remoteDemand(queue);
-  const replaced = input.links.awayBacklogs?.find((one) => one.broker === broker && one.isReplaced === true);
+  const replaced = input.links.awayBacklogs?.find(
+    (one) => one.broker === broker && (one.localHost ?? defaultHost) === hostOf(queue) && one.isReplaced === true,
+  );
   if (route !== undefined && replaced !== undefined) {
     const { reason, remedy } = describeReplaced(replaced);
     return [{ code: 'far-consumers-lost', text: `${reason}: ${remedy}`, link: route.link, broker }];
@@ -107,7 +109,7 @@ export function forwardReasons(queue: string, dispatch: DispatchDetails, input: 
       one.addressee === broker && hostOf(one.destination) === hostOf(queue);
     return [...refusalReasons(input, isOfQueue), { code: 'far-consumers', text, link, broker, room }];
   }
-  const text = `the messages are for subscribers of broker ${broker}, which can't be reached: start it, or repair the links to it. If it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}\``;
+  const text = `the messages are for subscribers of broker ${broker}, which can't be reached: start it, or repair the links to it. If it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}${hostOption(hostOf(queue))}\``;
   const link = input.links.details.find(({ peer }) => peer === broker)?.name ?? null;
   return [{ code: 'far-consumers-lost', text, link, broker }, ...linkReasons(queue, dispatch, input)];
 }

@@ -1,5 +1,6 @@
+import { emptyBacklog, forwardQueueIn } from '@lockstep/core';
 import type { Broker, RemoteBacklog } from '@lockstep/core';
-import { bareName, isForwardQueue } from '@lockstep/kernel';
+import { defaultHost, hostOf, isForwardQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { NodeLinks } from './node-links.ts';
@@ -12,6 +13,39 @@ type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remote
 /** The cost of the search for a queue's consumers, in the units of `Steps`. */
 const queueCost = 20;
 
+/** Returns the messages that are bound to the links that are down, by queue and link. */
+function findBound(
+  { replica }: Pick<Broker, 'replica'>,
+  downLinks: ReadonlySet<string>,
+): readonly { queue: string; broker: string; messages: number; bytes: number }[] {
+  if (downLinks.size === 0) return [];
+  return [...replica.state.links.describeBound()].flatMap(([queue, bound]) =>
+    bound.filter(({ link }) => downLinks.has(link)).map((one) => ({ ...one, queue })),
+  );
+}
+
+function findDownLinks({ details }: Links): ReadonlySet<string> {
+  return new Set(details.filter(({ state }) => state !== 'open').map(({ name }) => name));
+}
+
+/**
+ * On the master, counts the topic messages for each broker that can't be reached, with those that are bound to links.
+ * The result's keys are the brokers' forward queues.
+ */
+export function countTopicBacklogs(local: Pick<Broker, 'replica'>, links: Links): Map<string, Backlog> {
+  const backlogs = new Map<string, Backlog>();
+  for (const one of links.awayBacklogs)
+    backlogs.set(forwardQueueIn(one.localHost ?? defaultHost, one.broker), { ...one });
+  // A bound topic message counts in its forward queue.
+  for (const { queue, messages, bytes } of findBound(local, findDownLinks(links))) {
+    const backlog = backlogs.get(queue);
+    if (backlog === undefined) continue;
+    backlog.messages += messages;
+    backlog.bytes += bytes;
+  }
+  return backlogs;
+}
+
 /**
  * On the master, counts all that waits for each broker that can't be reached. It yields the cost of each step, so that
  * the caller can spread the work over turns. Messages wait in three places:
@@ -21,41 +55,36 @@ const queueCost = 20;
  * 3. Messages are in a queue whose only consumers were at that broker.
  */
 export function* countBacklogs(
-  { replica, status, master }: Pick<Broker, 'replica' | 'status' | 'master'>,
+  local: Pick<Broker, 'replica' | 'status' | 'master'>,
   links: Links,
 ): Steps<readonly Backlog[]> {
-  const backlogs = new Map<string, Backlog>(links.awayBacklogs.map((one) => [one.broker, { ...one }]));
-  const downLinks = new Set(links.details.filter(({ state }) => state !== 'open').map(({ name }) => name));
+  const { status, master } = local;
+  const backlogs = countTopicBacklogs(local, links);
+  const downLinks = findDownLinks(links);
   if (backlogs.size + downLinks.size === 0) return [];
-  const addQueueMessages = (broker: string, messages: number): void => {
-    const backlog = backlogs.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
+  const addQueueMessages = (queue: string, broker: string, messages: number): void => {
+    const key = forwardQueueIn(hostOf(queue), broker);
+    const backlog: Backlog = backlogs.get(key) ?? emptyBacklog(broker, hostOf(queue));
     backlog.queueMessages = (backlog.queueMessages ?? 0) + messages;
-    backlogs.set(broker, backlog);
+    backlogs.set(key, backlog);
   };
-  const inTransfer = [...replica.state.links.describeBound()].flatMap(([queue, bound]) =>
-    bound.filter(({ link }) => downLinks.has(link)).map((one) => ({ ...one, queue })),
-  );
-  for (const { queue, messages, bytes } of inTransfer) {
-    // A bound topic message counts in its forward queue, whose name without the prefix is the broker's id.
-    const backlog = isForwardQueue(queue) ? backlogs.get(bareName(queue)) : undefined;
-    if (backlog === undefined) continue;
-    backlog.messages += messages;
-    backlog.bytes += bytes;
-  }
-  for (const { queue, broker, messages } of inTransfer) if (!isForwardQueue(queue)) addQueueMessages(broker, messages);
+  for (const { queue, broker, messages } of findBound(local, downLinks))
+    if (!isForwardQueue(queue)) addQueueMessages(queue, broker, messages);
   // A former consumer counts if its link is down or its broker has a backlog. A *replaced* broker is the exception: it
   // has a backlog although it is connected, as a new cluster without its former data.
-  const isAway = ({ link, broker }: { readonly link: string; readonly broker: string }): boolean =>
-    downLinks.has(link) || (backlogs.has(broker) && backlogs.get(broker)!.isReplaced !== true);
+  const isAway = (queue: string, link: string, broker: string): boolean => {
+    const backlog = backlogs.get(forwardQueueIn(hostOf(queue), broker));
+    return downLinks.has(link) || (backlog !== undefined && backlog.isReplaced !== true);
+  };
   for (const { name, messages } of status.eachSize()) {
     yield messages === 0 ? 1 : queueCost;
     if (messages === 0) continue;
     // `lostDemand` lists the brokers that have had consumers of the queue, and `remoteDemand` those that have some now.
-    const formerConsumers = links.lostDemand(name).filter(isAway);
+    const formerConsumers = links.lostDemand(name).filter(({ link, broker }) => isAway(name, link, broker));
     const brokers = formerConsumers.map(({ broker }) => broker);
     if (brokers.length === 0 || links.remoteDemand(name).length > 0) continue;
     if (master?.dispatcher.countConsumers(name).consumers !== 0) continue;
-    for (const broker of new Set(brokers)) addQueueMessages(broker, messages);
+    for (const broker of new Set(brokers)) addQueueMessages(name, broker, messages);
   }
   return [...backlogs.values()];
 }

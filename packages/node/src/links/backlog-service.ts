@@ -1,20 +1,21 @@
 import type { RemoteBacklogView } from '@lockstep/api';
 import { readMessage } from '@lockstep/core';
 import type { EndedSubscriptions, LinkOverflow, OversizedMessages, RemoteBacklog } from '@lockstep/core';
-import { isTopic, runInTurns } from '@lockstep/kernel';
+import { defaultHost, hostOf, hostOption, isTopic, runInTurns } from '@lockstep/kernel';
 
-import { countBacklogs } from './backlog-counts.ts';
+import { countBacklogs, countTopicBacklogs } from './backlog-counts.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { LinkedNode } from './link-listener.ts';
-import { noForwardQueues } from './link-views.ts';
-import type { DiscardOutcome, HandOverOutcome } from './link-views.ts';
+import { describeBroker, noForwardQueues } from './link-views.ts';
+import type { BacklogTarget, BrokerInHost, DiscardOutcome, HandOverOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
-import type { LogPosition } from '@lockstep/kernel';
+
+const checkMaster = 'check the master with `lockstep status`, and its version with `lockstep members`';
 
 const noLeader: DiscardOutcome = {
   done: false,
   why: 'no-leader',
-  reason: 'no master that can delete these messages has answered: check the master with `lockstep status`',
+  reason: `no master that can delete these messages has answered: ${checkMaster}`,
 };
 
 /** The answer while the log lacks the entry that the master writes when its links first open (`hasForwardQueues`). */
@@ -27,9 +28,11 @@ const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForw
  * A broker that has returned without its data is *replaced*. Its backlog stays until an operator *hands it over* to the
  * new cluster, or discards it.
  *
- * `broker` is always the other broker's id. `requests.X.ask` sends a request to the master, and has no `reply` if none
- * answers. `requests.X.serve` sets the function that answers there. A topic's messages for another broker wait in its
- * *forward queues*. A queue's messages wait in that queue, or for the answer of a link that is down.
+ * `broker` is always the other broker's id, and `host` the virtual host in which that id counts.
+ *
+ * `requests.X.ask` sends a request to the master, and has no `reply` if none answers. `requests.X.serve` sets the
+ * function that answers there. A topic's messages for another broker wait in its *forward queue*. A queue's messages
+ * wait in that queue, or for the answer of a link that is down.
  */
 export class BacklogService {
   readonly #node: LinkedNode;
@@ -39,9 +42,9 @@ export class BacklogService {
     this.#node = node;
     this.#links = links;
     node.requests.listBacklogs.serve(() => this.#views());
-    node.requests.discardBacklog.serve((broker) => this.#discard(broker));
-    node.requests.handOverBacklog.serve((broker) => this.#handOver(broker));
-    node.requests.discardOversized.serve((broker) => this.#discardOversized(broker));
+    node.requests.discardBacklog.serve((target) => this.#discard(fromTarget(target)));
+    node.requests.handOverBacklog.serve((target) => this.#handOver(fromTarget(target)));
+    node.requests.discardOversized.serve((target) => this.#discardOversized(fromTarget(target)));
   }
 
   /** The backlogs as this node knows them. Only the master knows any. They count only topic messages. */
@@ -74,98 +77,115 @@ export class BacklogService {
 
   /**
    * Deletes the topic messages that are kept for a broker, and ends its subscriptions. `messagesMax` is the number that
-   * the operator has confirmed: if more wait, nothing is deleted. The check and the deletion are two requests, so
-   * messages that arrive between them are deleted too.
+   * the operator has confirmed: if more wait, nothing is deleted.
    */
-  async discard(broker: string, messagesMax?: number): Promise<DiscardOutcome> {
-    const backlogs = messagesMax === undefined ? [] : await this.list();
-    if (backlogs === null) return noLeader;
-    const messages = backlogs.find((one) => one.broker === broker)?.messages ?? 0;
-    if (messages > (messagesMax ?? Infinity)) {
-      const reason = `nothing was deleted, because broker ${broker} would lose ${formatQuantity(messages, 'message')}, and not ${messagesMax}: confirm again`;
-      return { done: false, why: 'outdated', reason };
-    }
-    return (await this.#node.requests.discardBacklog.ask(broker)).reply ?? noLeader;
+  async discard(broker: string, host: string = defaultHost, messagesMax?: number): Promise<DiscardOutcome> {
+    const target = messagesMax === undefined ? toTarget(broker, host) : { broker, host, messagesMax };
+    return (await this.#node.requests.discardBacklog.ask(target)).reply ?? noLeader;
   }
 
   /** Gives a broker that has lost its data the kept messages that it durably wants now. */
-  async handOver(broker: string): Promise<HandOverOutcome> {
-    const reason = 'no master that can hand messages over has answered: check the master with `lockstep status`';
-    const { reply } = await this.#node.requests.handOverBacklog.ask(broker);
+  async handOver(broker: string, host: string = defaultHost): Promise<HandOverOutcome> {
+    const reason = `no master that can hand messages over has answered: ${checkMaster}`;
+    const { reply } = await this.#node.requests.handOverBacklog.ask(toTarget(broker, host));
     return reply ?? { done: false, why: 'no-leader', reason };
   }
 
   /** Deletes only the messages that are too large to reach the broker. */
-  async discardOversized(broker: string): Promise<DiscardOutcome> {
-    return (await this.#node.requests.discardOversized.ask(broker)).reply ?? noLeader;
+  async discardOversized(broker: string, host: string = defaultHost): Promise<DiscardOutcome> {
+    return (await this.#node.requests.discardOversized.ask(toTarget(broker, host))).reply ?? noLeader;
   }
 
-  /**
-   * Counts the waiting messages of topics and queues for each broker. The work is spread over turns of the event loop.
-   */
-  #count(): Promise<readonly Omit<RemoteBacklogView, 'sinceMs'>[]> {
-    return runInTurns(this.#node.options.clock, countBacklogs(this.#node.broker, this.#links));
-  }
-
+  /** The work of counting is spread over turns of the event loop. */
   async #views(): Promise<readonly RemoteBacklogView[]> {
-    return Promise.all(
-      (await this.#count()).map(async (backlog) => ({
-        ...backlog,
-        sinceMs: await this.#readFirstTime(backlog.broker),
-      })),
-    );
+    const backlogs = await runInTurns(this.#node.options.clock, countBacklogs(this.#node.broker, this.#links));
+    return Promise.all(backlogs.map(async (backlog) => ({ ...backlog, sinceMs: await this.#readFirstTime(backlog) })));
   }
 
-  /**
-   * Returns when the oldest message in that broker's forward queues was sent; null: none waits, or it can't be read.
-   * The oldest message has the lowest position in the log.
-   */
-  async #readFirstTime(broker: string): Promise<number | null> {
+  /** Returns when the oldest message in that broker's forward queue was sent; null: none waits, or it can't be read. */
+  async #readFirstTime({ broker, localHost = defaultHost }: BrokerInHost): Promise<number | null> {
     const { log, broker: local } = this.#node;
-    const queues = local.master?.links?.forwards.queues().filter((one) => one.broker === broker) ?? [];
-    if (queues.length === 0) return null;
-    const position = Math.min(...queues.map(({ firstPosition }) => firstPosition)) as LogPosition;
+    const queue = local.master?.links?.forwards.queues().find((one) => one.broker === broker && one.host === localHost);
+    if (queue === undefined) return null;
+    const position = queue.firstPosition;
     const [record] = await log.readPayloads([position]);
     if (!(record instanceof Uint8Array)) return null;
     // Only the time is needed, so the destination is left empty.
     return readMessage(record, { position, destination: '', deadLetter: null }).timestampMs;
   }
 
-  #handOver(broker: string): HandOverOutcome {
-    if (!this.local.some((backlog) => backlog.broker === broker && backlog.isReplaced === true)) {
-      const reason = `nothing is kept from a broker ${broker.slice(0, 200)} that has connected without its former data: \`lockstep links\` lists these brokers`;
+  #handOver({ broker, host }: Target): HandOverOutcome {
+    const hosts = this.#hostsOf(broker, ({ isReplaced }) => isReplaced === true);
+    if (!hosts.includes(host)) {
+      const remedy = adviseHosts(hosts) ?? '`lockstep links` lists these brokers';
+      const reason = `nothing is kept from a ${describeGiven(broker, host)} that has connected without its former data: ${remedy}`;
       return { done: false, why: 'not-found', reason };
     }
     // The number of topics and patterns that the broker wants durably, and whose kept messages it now gets.
-    const topics = this.#links.handOverBacklog(broker);
+    const topics = this.#links.handOverBacklog(broker, host);
     if (topics > 0) return { done: true, topics };
-    const reason = `broker ${broker} wants no topic durably, so it would drop the messages: create its durable subscriptions or collecting queues first`;
+    const reason = `${describeGiven(broker, host)} wants no topic durably, so it would drop the messages: create its durable subscriptions or collecting queues first`;
     return { done: false, why: 'refused', reason };
   }
 
-  #discardOversized(broker: string): DiscardOutcome {
-    if (!this.oversized.some((one) => one.broker === broker && isTopic(one.destination))) {
-      const reason = `no topic message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
+  #discardOversized({ broker, host }: Target): DiscardOutcome {
+    const ofBroker = this.oversized.filter((one) => one.broker === broker && isTopic(one.destination));
+    const hosts = [...new Set(ofBroker.map(({ destination }) => hostOf(destination)))];
+    if (!hosts.includes(host)) {
+      const remedy = adviseHosts(hosts) ?? 'the alarm link-refused names these brokers';
+      const reason = `no topic message is known to be too large for a ${describeGiven(broker, host)}: ${remedy}`;
       return { done: false, why: 'not-found', reason };
     }
     if (!this.#node.broker.replica.hasForwardQueues) return notStarted;
-    const messages = this.#links.discardOversized(broker);
+    const messages = this.#links.discardOversized(broker, host);
     if (messages !== null) return { done: true, messages };
     return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
   }
 
-  /**
-   * `#count` also lists brokers for which only queue messages wait. Those are not deleted, so `local` must have the
-   * broker too. Nothing can be deleted before the master has started its first link (`hasForwardQueues`).
-   */
-  async #discard(broker: string): Promise<DiscardOutcome> {
-    const found = (await this.#count()).find((backlog) => backlog.broker === broker);
-    if (found === undefined || !this.local.some((backlog) => backlog.broker === broker)) {
-      const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
+  /** Counts and deletes in one turn, so that no message joins the backlog in between. */
+  #discard({ broker, host, messagesMax = Infinity }: Target): DiscardOutcome {
+    const backlogs = [...countTopicBacklogs(this.#node.broker, this.#links).values()];
+    const found = backlogs.find((one) => one.broker === broker && (one.localHost ?? defaultHost) === host);
+    if (found === undefined) {
+      const remedy = adviseHosts(this.#hostsOf(broker, () => true)) ?? '`lockstep links` lists these brokers';
+      const reason = `nothing is kept for a ${describeGiven(broker, host)} that is away: ${remedy}`;
       return { done: false, why: 'not-found', reason };
     }
+    const { messages } = found;
+    if (messages > messagesMax) {
+      const reason = `nothing was deleted, because ${describeBroker(found)} would lose ${formatQuantity(messages, 'message')}, and not ${messagesMax}: confirm again`;
+      return { done: false, why: 'outdated', reason };
+    }
     if (!this.#node.broker.replica.hasForwardQueues) return notStarted;
-    if (this.#links.discardBacklog(broker)) return { done: true, messages: found.messages };
+    if (this.#links.discardBacklog(broker, host)) return { done: true, messages };
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
+
+  /** The virtual hosts in which a broker of that id has such a backlog. */
+  #hostsOf(broker: string, isWanted: (backlog: RemoteBacklog) => boolean): readonly string[] {
+    const backlogs = this.local.filter((one) => one.broker === broker && isWanted(one));
+    return backlogs.map(({ localHost = defaultHost }) => localHost);
+  }
+}
+
+type Target = Exclude<BacklogTarget, string>;
+
+function toTarget(broker: string, host: string): BacklogTarget {
+  return host === defaultHost ? broker : { broker, host };
+}
+
+function fromTarget(target: BacklogTarget): Target {
+  return typeof target === 'string' ? { broker: target, host: defaultHost } : target;
+}
+
+/** Like `describeBroker`, for an operator's input of any length. */
+function describeGiven(broker: string, host: string): string {
+  return describeBroker({ broker: broker.slice(0, 200), localHost: host.slice(0, 255) });
+}
+
+/** `hosts`: the virtual hosts in which the command would have found its broker; null: there are none. */
+function adviseHosts(hosts: readonly string[]): string | null {
+  if (hosts.length === 0) return null;
+  const options = hosts.map((host) => hostOption(host) || ` --host ${defaultHost}`);
+  return `for the broker of that id in another virtual host, use${options.join(' or')}`;
 }

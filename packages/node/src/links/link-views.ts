@@ -5,7 +5,7 @@
 import type { HandOverDone, LinkDone } from '@lockstep/api';
 import { DestinationPattern } from '@lockstep/core';
 import type { LinkRefusal, RemoteBacklog } from '@lockstep/core';
-import { forwardQueueName, plainName } from '@lockstep/kernel';
+import { defaultHost, forwardQueueName, hostOption, plainName } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 
@@ -48,10 +48,31 @@ export function describeRefusal({ link, broker, destination, addressee, topics =
   };
 }
 
+/** A linked broker. Its id counts only in the virtual host of its link; `localHost` absent: the default one. */
+export type BrokerInHost = Pick<RemoteBacklog, 'broker' | 'localHost'>;
+
+/** Returns a text such as `broker lyon of virtual host shop`. */
+export function describeBroker({ broker, localHost = defaultHost }: BrokerInHost): string {
+  return localHost === defaultHost ? `broker ${broker}` : `broker ${broker} of virtual host ${localHost}`;
+}
+
+/** Names the broker for `lockstep links discard` and `hand-over`, such as `lyon --host shop`. */
+export function brokerArguments({ broker, localHost = defaultHost }: BrokerInHost): string {
+  return broker + hostOption(localHost);
+}
+
+/**
+ * The subject of an operator's command for a backlog. A bare id means the default host. A master of 0.10.0 knows only
+ * that form, and declines the other. `messagesMax`: the operator has confirmed the loss of this many messages.
+ */
+export type BacklogTarget = string | { readonly broker: string; readonly host: string; readonly messagesMax?: number };
+
 /** Describes a backlog with `isReplaced`: its broker is connected again, but without its former data. */
-export function describeReplaced({ broker, messages, bytes }: RemoteBacklog): { reason: string; remedy: string } {
+export function describeReplaced(backlog: RemoteBacklog): { reason: string; remedy: string } {
+  const { messages, bytes } = backlog;
+  const broker = brokerArguments(backlog);
   return {
-    reason: `broker ${broker} has connected as an unrelated cluster, without its former data. It gets new messages, and ${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for its former subscribers ${messages === 1 ? 'is' : 'are'} kept`,
+    reason: `${describeBroker(backlog)} has connected as an unrelated cluster, without its former data. It gets new messages, and ${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for its former subscribers ${messages === 1 ? 'is' : 'are'} kept`,
     remedy: `start that broker with its former data directory, or restore its backup, and it gets them. If its data is lost for good, \`lockstep links hand-over ${broker}\` gives its new durable subscriptions and queues the messages of their topics. Delete the rest with \`lockstep links discard ${broker}\``,
   };
 }

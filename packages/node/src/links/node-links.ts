@@ -239,22 +239,22 @@ export class NodeLinks implements ConnectionPort {
    * Gives a broker that has returned without its data the kept messages of the topics that it wants durably now.
    * Returns the number of these topics and patterns.
    */
-  handOverBacklog(broker: string): number {
+  handOverBacklog(broker: string, host: string): number {
     this.#ports.wake();
-    return this.#links?.handOverBacklog(broker) ?? 0;
+    return this.#links?.handOverBacklog(broker, host) ?? 0;
   }
 
   /** Deletes the topic messages that are kept for the broker, and ends its demand. False: try again later. */
-  discardBacklog(broker: string): boolean {
-    const done = this.#links?.discardBacklog(broker) ?? false;
+  discardBacklog(broker: string, host: string): boolean {
+    const done = this.#links?.discardBacklog(broker, host) ?? false;
     this.#ports.wake();
     return done;
   }
 
   /** Deletes the topic messages that are too large for the broker, and returns their number; null: try again later. */
-  discardOversized(broker: string): number | null {
+  discardOversized(broker: string, host: string): number | null {
     this.#ports.wake();
-    return this.#links?.discardOversized(broker) ?? null;
+    return this.#links?.discardOversized(broker, host) ?? null;
   }
 
   /** Ends other brokers' durable demand for the topics of a virtual host that has no links any more. */

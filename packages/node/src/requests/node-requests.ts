@@ -28,7 +28,13 @@ import type * as admin from '../admin/types.ts';
 import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
 import type { Departures, Explanation, MessageCopy, NodeClientsView } from '../explain/types.ts';
-import type { DiscardOutcome, HandOverOutcome, LinkCommandRequest, LinkOutcome } from '../links/link-views.ts';
+import type {
+  BacklogTarget,
+  DiscardOutcome,
+  HandOverOutcome,
+  LinkCommandRequest,
+  LinkOutcome,
+} from '../links/link-views.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
 import type { NodeDetails } from '../watch/node-details.ts';
 import type { TopicRates } from '../watch/traffic.ts';
@@ -215,16 +221,16 @@ export class NodeRequests extends RequestRouter {
     fixedAt('backlogs', 'list'),
     arrayOf(check.isBacklog),
   );
-  readonly discardBacklog: MasterRequest<[broker: string], DiscardOutcome> = this.toMaster(
-    valueAt('backlogs.discard', isText),
+  readonly discardBacklog: MasterRequest<[BacklogTarget], DiscardOutcome> = this.toMaster(
+    valueAt('backlogs.discard', check.isBacklogTarget),
     check.isDiscardOutcome,
   );
-  readonly handOverBacklog: MasterRequest<[broker: string], HandOverOutcome> = this.toMaster(
-    valueAt('backlogs.handOver', isText),
+  readonly handOverBacklog: MasterRequest<[BacklogTarget], HandOverOutcome> = this.toMaster(
+    valueAt('backlogs.handOver', check.isBacklogTarget),
     check.isHandOverOutcome,
   );
-  readonly discardOversized: MasterRequest<[broker: string], DiscardOutcome> = this.toMaster(
-    valueAt('backlogs.discardOversized', isText),
+  readonly discardOversized: MasterRequest<[BacklogTarget], DiscardOutcome> = this.toMaster(
+    valueAt('backlogs.discardOversized', check.isBacklogTarget),
     check.isDiscardOutcome,
   );
 

@@ -63,7 +63,13 @@ import type {
   Reason,
 } from '../explain/types.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
-import type { DiscardOutcome, HandOverOutcome, LinkCommandRequest, LinkOutcome } from '../links/link-views.ts';
+import type {
+  BacklogTarget,
+  DiscardOutcome,
+  HandOverOutcome,
+  LinkCommandRequest,
+  LinkOutcome,
+} from '../links/link-views.ts';
 import type { DestinationRate } from '../watch/destination-meters.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
 import type { NodeDetails } from '../watch/node-details.ts';
@@ -308,6 +314,10 @@ export const isLinkCommand: JsonCheck<LinkCommandRequest> = withFields({
 export const isLinkOutcome: JsonCheck<LinkOutcome> = outcomeWith();
 export const isLinkView: JsonCheck<LinkView> = withSomeFields<LinkView>({ name: isText });
 export const isBacklog: JsonCheck<RemoteBacklogView> = withSomeFields<RemoteBacklogView>({ broker: isText });
+export const isBacklogTarget: JsonCheck<BacklogTarget> = either(
+  isText,
+  withFields<Exclude<BacklogTarget, string>>({ broker: isText, host: isText, messagesMax: orAbsent(isCount) }),
+);
 export const isDiscardOutcome: JsonCheck<DiscardOutcome> = outcomeWith('messages');
 export const isHandOverOutcome: JsonCheck<HandOverOutcome> = outcomeWith('topics');
 

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { QueueAdminDone, RemoteBacklogView } from '@lockstep/admin/types';
+import { defaultHost } from '@lockstep/kernel';
 
 import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
@@ -13,38 +14,50 @@ import type { Column } from '../../parts/table.tsx';
 
 const path = 'api/v1/backlogs';
 
-function askToDiscard({ broker }: RemoteBacklogView): void {
+/** Brokers in different virtual hosts may have the same id. */
+function nameOf({ broker, localHost }: RemoteBacklogView): string {
+  return localHost === undefined ? broker : `${broker} of virtual host ${localHost}`;
+}
+
+/** `action`: the end of the path. */
+function pathOf({ broker, localHost = defaultHost }: RemoteBacklogView, action: string = ''): string {
+  return `${path}/${encodeURIComponent(broker)}${action}?host=${encodeURIComponent(localHost)}`;
+}
+
+function askToDiscard(backlog: RemoteBacklogView): void {
+  const broker = nameOf(backlog);
   confirmLoss({
     title: `Delete the topic messages for broker ${broker}`,
     action: 'Delete',
     measure: async () => {
       const { value } = await ask<readonly RemoteBacklogView[]>('GET', path);
-      return value.find((one) => one.broker === broker)?.messages ?? 0;
+      return value.find((one) => nameOf(one) === broker)?.messages ?? 0;
     },
     describe: (messages) =>
       `Use this only if the broker never comes back. ${countText(messages, 'message')} of topics will be deleted, and its subscriptions here will end. The messages of queues stay.`,
     carryOut: async (seen, isLimit) => {
-      const limit = isLimit ? `?messages=${seen}` : '';
-      const { value } = await ask<QueueAdminDone>('DELETE', `${path}/${encodeURIComponent(broker)}${limit}`);
+      const limit = isLimit ? `&messages=${seen}` : '';
+      const { value } = await ask<QueueAdminDone>('DELETE', pathOf(backlog) + limit);
       return `${countText(value.messages, 'message')} for broker ${broker} deleted.`;
     },
   });
 }
 
-function askToHandOver({ broker }: RemoteBacklogView): void {
+function askToHandOver(backlog: RemoteBacklogView): void {
+  const broker = nameOf(backlog);
   openDialog({
     title: `Hand over what waits for broker ${broker}`,
     text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones. Other messages stay here.',
     action: 'Hand over',
     carryOut: async () => {
-      await ask('POST', `${path}/${encodeURIComponent(broker)}/hand-over`, {});
+      await ask('POST', pathOf(backlog, '/hand-over'), {});
       return `Broker ${broker} now gets the messages that it wants.`;
     },
   });
 }
 
 const columns: readonly Column<RemoteBacklogView>[] = [
-  { key: 'broker', title: 'Broker', value: ({ broker }) => broker, cell: ({ broker }) => <b>{broker}</b> },
+  { key: 'broker', title: 'Broker', value: nameOf, cell: (backlog) => <b>{nameOf(backlog)}</b> },
   {
     key: 'messages',
     title: 'Messages',
@@ -97,13 +110,7 @@ export function BacklogTable(): JSX.Element {
         value.length > 0 && (
           <section>
             <h2>Messages for brokers that can’t be reached</h2>
-            <Table
-              label="Brokers that can’t be reached"
-              columns={columns}
-              items={value}
-              idOf={({ broker }) => broker}
-              none=""
-            />
+            <Table label="Brokers that can’t be reached" columns={columns} items={value} idOf={nameOf} none="" />
           </section>
         )
       }

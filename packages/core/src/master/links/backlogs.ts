@@ -9,7 +9,7 @@
  * as well, because the first link may have delivered them. For example, Nice's link to Lyon breaks with 50 bound
  * messages. Nice also reaches Lyon through Paris, so `canReroute` is true. Lyon drops those that it gets twice.
  */
-import { forwardQueueName, hostOf } from '@lockstep/kernel';
+import { defaultHost, hostOf } from '@lockstep/kernel';
 
 import type { InterestGroup } from '../../links/remote-interests.ts';
 import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
@@ -18,9 +18,14 @@ import type { LocalBroker } from './local-broker.ts';
 import type { MessageRouter } from './routing/message-router.ts';
 import { forwardQueueIn } from './routing/replaced-brokers.ts';
 
-/** What this broker keeps for another one: messages of topics, and replies to temporary destinations. */
+/**
+ * What this broker keeps for another one: messages of topics, and replies to temporary destinations. Brokers in
+ * different virtual hosts may have the same id, and each has its own backlog.
+ */
 export interface RemoteBacklog {
   readonly broker: string;
+  /** The virtual host here; absent: the default one. */
+  readonly localHost?: string;
   /** The number of topics and patterns whose messages are kept however long the broker is away. */
   readonly durableSubscriptions: number;
   /** The messages in the broker's forward queues. Those that are bound to a link do not count. */
@@ -42,10 +47,11 @@ export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonl
   const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
     // Only brokers that are away come here, so one that is reached has been replaced.
     const isReached = demand.isReached(host, broker);
-    const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
+    const queue = forwardQueueIn(host, broker);
+    const sum = found.get(queue) ?? emptyBacklog(broker, host);
     const durableSubscriptions = sum.durableSubscriptions + subscriptions;
     const amounts = { durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes };
-    found.set(broker, { ...sum, ...amounts, ...(isReached && { isReplaced: true }) });
+    found.set(queue, { ...sum, ...amounts, ...(isReached && { isReplaced: true }) });
   };
   for (const { broker, host, messages, bytes } of local.forwards.queues().filter(isAway))
     add(broker, host, 0, messages, bytes);
@@ -54,6 +60,10 @@ export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonl
     if (subscriptions > 0) add(group.broker, group.host, subscriptions, 0, 0);
   }
   return [...found.values()];
+}
+
+export function emptyBacklog(broker: string, host: string): RemoteBacklog {
+  return { broker, ...(host !== defaultHost && { localHost: host }), durableSubscriptions: 0, messages: 0, bytes: 0 };
 }
 
 /** Counts the topics and patterns for which a broker has durable subscriptions. */
@@ -129,26 +139,22 @@ export function canReroute(local: LocalBroker, demand: NetworkDemand, router: Me
 }
 
 /**
- * Purges the broker's forward queues in some virtual hosts, with the messages that are in flight to them. `hasHost`
- * selects the hosts, and `isOpen` tells whether a link is up.
+ * Returns the copies for a broker from the links that are down to their forward queues. Rerouting also leaves them
+ * bound to their links, until the receiver answers or an operator releases the link. `isOpen` tells whether a link is
+ * up. False: the log accepts nothing now.
  */
-export function purgeBacklog(
+export function rerouteCopiesFor(
   local: LocalBroker,
   broker: string,
-  hasHost: (host: string) => boolean,
+  host: string,
   isOpen: (link: string) => boolean,
-): void {
-  const queues = new Set<string>();
-  // A forward queue that is empty now may have messages in flight, so the broker's interests name queues too.
-  for (const one of local.state.interests.groups())
-    if (one.broker === broker) queues.add(forwardQueueIn(one.host, broker));
-  for (const one of local.forwards.queues()) if (one.broker === broker) queues.add(one.name);
-  // The copies on links that are down return to the queues. Rerouting also leaves them bound to their links, until
-  // the receiver answers or an operator releases the link.
-  for (const link of [...local.state.bound.keys()].filter((one) => !isOpen(one))) {
-    const copy = [...reroutableCopies(local, link)].find(({ to }) => to.some(([one]) => one === broker));
-    if (copy !== undefined && local.propose({ type: 'reroute', series: local.state.seriesOf(link)!.id }))
-      queues.add(forwardQueueName(copy.topic, broker));
+): boolean {
+  for (const [link, { series }] of local.state.bound) {
+    if (isOpen(link)) continue;
+    const hasCopies = [...reroutableCopies(local, link)].some(
+      ({ topic, to }) => hostOf(topic) === host && to.some(([one]) => one === broker),
+    );
+    if (hasCopies && !local.propose({ type: 'reroute', series: series.id })) return false;
   }
-  for (const queue of queues) if (hasHost(hostOf(queue))) local.forwards.purge(queue);
+  return true;
 }

@@ -1,4 +1,4 @@
-import { unqualifiedQueueOf } from '@lockstep/kernel';
+import { isTopic, unqualifiedQueueOf } from '@lockstep/kernel';
 
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import { canReroute } from './backlogs.ts';
@@ -132,7 +132,10 @@ export class LinkRunner {
       case 'passOn': {
         const message = this.#withinFilter(name, action.message);
         // It waits among the proposals, so that it overtakes no stored message that the log has not accepted yet.
-        proposals.add(() => this.#unstored.receive(message), message);
+        proposals.add(() => {
+          this.#unstored.receive(message);
+          return true;
+        }, message);
         break;
       }
     }
@@ -172,6 +175,7 @@ export class LinkRunner {
       // A message of a topic, or a reply, is *addressed*: it names its brokers, and needs no demand behind the link.
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
       ...peerStore(local, links, name, (link) => this.#hostOf(link)),
+      isOfTopic: ({ destination }) => isTopic(destination),
       refusalFor: (message) => local.admission.refusalOf(message),
       sharedRefusals: (series, refused) =>
         local.admission.sharedRefusals(series, refused).map(({ topics, numbers }) => ({

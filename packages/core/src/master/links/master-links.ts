@@ -3,7 +3,7 @@ import { assert } from '@lockstep/kernel';
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import type { InterestChange } from '../../links/link-command.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
-import { awayBacklogs, purgeBacklog } from './backlogs.ts';
+import { awayBacklogs, rerouteCopiesFor } from './backlogs.ts';
 import type { RemoteBacklog } from './backlogs.ts';
 import type {
   BrokerLink,
@@ -116,15 +116,17 @@ export class MasterLinks {
 
   /** Reports an event of the link's connection, or an operator's command. It does nothing if the link was removed. */
   notify(name: string, input: LinkInput<ForwardedMessage>): void {
-    const state = this.#context.links.get(name)?.state;
-    if (state === undefined) return;
+    const link = this.#context.links.get(name);
+    if (link === undefined) return;
+    const { state } = link;
     // A link is `greeting` or `open` while it has a connection. The remote broker has then given up that connection,
     // even if this side has not noticed.
     const replacesConnection = input.type === 'connected' && (state === 'open' || state === 'greeting');
     if (replacesConnection)
       this.#runner.step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
     this.#runner.step(name, input);
-    if (input.type === 'received') this.#exchange.handleReceived(name, input.message);
+    // A link that has rejected the message is not open any more.
+    if (input.type === 'received' && link.state === 'open') this.#exchange.handleReceived(name, input.message);
   }
 
   /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
@@ -269,31 +271,30 @@ export class MasterLinks {
   // What operators command.
 
   /**
-   * Ends the interests and deletes the messages that `awayBacklogs` counts for the broker. If it returns, its interests
-   * begin anew. Returns false if the log accepts no such proposals now.
+   * Ends the interests and deletes the messages that `awayBacklogs` counts for the broker in that virtual host. If it
+   * returns, its interests begin anew. Returns false if the log accepts no such proposals now.
    *
-   * In each virtual host, the broker is in one of three situations:
+   * The broker is in one of three situations:
    *
    * - It is *away*: no link leads to it. Its interests end, and its whole forward queue is deleted.
    * - It is *replaced*: it has returned without its data, and `forwards.kept` notes that its queue keeps messages for
    *   its former subscribers. These messages are deleted, and the interests that it does not announce now end.
    * - It is reached, and nothing is kept. Nothing changes.
-   *
-   * `isLostIn` is true in the first two.
    */
-  discardBacklog(broker: string): boolean {
+  discardBacklog(broker: string, host: string): boolean {
     const { local, links, demand, interests, replaced, proposals } = this.#context;
     // Changes of interests take effect in the order of their proposals, so none may be waiting. `mayRemove` is false
     // until the log has the entry `beginForwardQueues`, before which no message can be deleted from a forward queue.
     if (!proposals.isEmpty || !local.forwards.mayRemove) return false;
-    const reachedHosts = demand.reachedIn(broker);
-    const isAwayIn = (host: string): boolean => !reachedHosts.has(host);
-    const isLostIn = (host: string): boolean => isAwayIn(host) || local.forwards.kept.has(forwardQueueIn(host, broker));
-    const hasEnded = interests.endAll(broker, (changes) => this.#proposeInterests(changes), isLostIn);
-    if (!hasEnded) return false;
+    const queue = forwardQueueIn(host, broker);
+    const isAway = !demand.isReached(host, broker);
+    if (!isAway && !local.forwards.kept.has(queue)) return true;
+    // Rerouting comes first, because it does no harm if the log refuses the next entry.
     const isOpen = (link: string): boolean => links.get(link)?.state === 'open';
-    purgeBacklog(local, broker, isAwayIn, isOpen);
-    for (const host of reachedHosts) replaced.discard(forwardQueueIn(host, broker));
+    if (isAway && !rerouteCopiesFor(local, broker, host, isOpen)) return false;
+    if (!interests.endAll(broker, host, (changes) => this.#proposeInterests(changes))) return false;
+    if (isAway) local.forwards.purge(queue);
+    else replaced.discard(queue);
     return true;
   }
 
@@ -301,21 +302,18 @@ export class MasterLinks {
    * Gives a broker that has returned without its data the messages that were kept for its former subscribers, as far as
    * it durably wants their topics now. Returns the number of these topics and patterns.
    */
-  handOverBacklog(broker: string): number {
+  handOverBacklog(broker: string, host: string): number {
     const { demand, replaced } = this.#context;
-    let topics = 0;
-    for (const host of demand.reachedIn(broker)) {
-      const queue = forwardQueueIn(host, broker);
-      topics += replaced.handOver(queue);
-      // The links have passed over the kept messages, and must look again at those of all topics (null).
-      this.#forwards.reconsider(queue, null);
-    }
-    return topics;
+    if (!demand.isReached(host, broker)) return 0;
+    const queue = forwardQueueIn(host, broker);
+    // The links have passed over the kept messages, and must look again at those of all topics (null).
+    this.#forwards.reconsider(queue, null);
+    return replaced.handOver(queue);
   }
 
   /** Deletes the topic messages that are too large for the broker, and returns their number; null: try again later. */
-  discardOversized(broker: string): number | null {
-    return this.#forwards.oversized.discard(broker);
+  discardOversized(broker: string, host: string): number | null {
+    return this.#forwards.oversized.discard(forwardQueueIn(host, broker));
   }
 
   /** Ends the interests in a virtual host that has no links any more. Repeat the call until no interest is left. */

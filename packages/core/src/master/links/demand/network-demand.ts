@@ -413,12 +413,6 @@ export class NetworkDemand {
     return [...this.#announced.destinationsOf(broker)].flatMap((one) => this.#best.get(one, broker)?.route ?? []);
   }
 
-  /** The virtual hosts whose links lead to that broker. */
-  reachedIn(broker: string): ReadonlySet<string> {
-    const hosts = new Set([...this.#neighbours.values()].map(({ filter }) => filter.host));
-    return new Set([...hosts].filter((host) => this.isReached(host, broker)));
-  }
-
   /** Whether `takeChanges` has left changes for its next call. */
   get hasMoreChanges(): boolean {
     return this.#broken.length > 0;

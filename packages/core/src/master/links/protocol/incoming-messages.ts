@@ -11,6 +11,8 @@ import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 export interface ReceivingStore<M> {
   /** Committed progress of the series from that broker over that link; undefined: it has never sent any. */
   received(key: string): SeriesProgress | undefined;
+  /** Only a topic's message may arrive without a number. */
+  isOfTopic(message: M): boolean;
   /** Why the message is refused; null: it is accepted. */
   refusalFor(message: M): TransferRefusal | null;
   /** Tells which of these refusals hold up all topics of a full queue. */

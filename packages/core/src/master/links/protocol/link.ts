@@ -403,8 +403,8 @@ export class Link<M> implements LinkCapacity {
   }
 
   /**
-   * The demand is incomplete while a new master does not know the consumers of all its nodes. A bridge would mistake
-   * incomplete demand for all of the demand.
+   * The demand is incomplete while a new master does not know the consumers of all its nodes. A bridge gets such demand
+   * only if messages wait for it (`announce`), and then without `isComplete`.
    */
   get #mayAnnounce(): boolean {
     return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.isBridge !== true);
@@ -455,11 +455,9 @@ export class Link<M> implements LinkCapacity {
   }
 
   #receive(message: LinkMessage<M>, nowMs: number, out: LinkAction<M>[]): void {
-    if (message.type === 'hello') {
-      this.#acceptHello(message, nowMs, out);
-      return;
-    }
-    if (this.#peer === null) return this.#fail('protocol', nowMs, out);
+    if (message.type === 'hello' && this.#peer === null) return this.#acceptHello(message, nowMs, out);
+    // The hello is the first message of a connection, and comes only once.
+    if (message.type === 'hello' || this.#peer === null) return this.#fail('protocol', nowMs, out);
     // A message can show that the remote broker knows a later incarnation of this broker. The check then asks for a new
     // one in `out` if it believes that, and returns a fault, so that the message is not handled.
     const fault = checkIncarnation(this.#options.self, message, nowMs, out);
@@ -538,6 +536,7 @@ export class Link<M> implements LinkCapacity {
         this.#incoming.endSeries(message.series, nowMs, out);
         return null;
       case 'pass':
+        if (!this.#store.isOfTopic(message.message)) return 'protocol';
         this.#incoming.countReceived(message.creditKey);
         out.push({ type: 'passOn', message: message.message });
         return null;

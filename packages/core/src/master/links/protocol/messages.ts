@@ -93,7 +93,7 @@ export type LinkMessage<M> =
       readonly isRetry?: boolean;
       readonly message: M;
     }
-  /** A transient message: it arrives at most once, and is lost with the connection. */
+  /** A transient message of a topic: it arrives at most once, and is lost with the connection. */
   | { readonly type: 'pass'; readonly creditKey: string | null; readonly message: M }
   /** The receiver has committed every number up to this one: all messages are stored except the refused ones. */
   | {

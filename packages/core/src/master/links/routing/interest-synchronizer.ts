@@ -175,23 +175,20 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Ends the interests of a broker that will never return, in the virtual hosts for which `hasHost` is true. If
-   * `propose` does not accept the changes, nothing happens and the result is false. Interests that have a route stay:
-   * the broker is in the middle of announcing its demand, and will not repeat them.
+   * Ends the interests of a broker that will never return, in one virtual host. If `propose` does not accept the
+   * changes, nothing happens and the result is false. Interests that have a route stay: the broker is in the middle of
+   * announcing its demand, and will not repeat them.
    */
-  endAll(
-    broker: string,
-    propose: (changes: readonly InterestChange[]) => boolean,
-    hasHost: (host: string) => boolean,
-  ): boolean {
-    const interests = this.#select((one) => one.broker === broker && hasHost(one.host));
+  endAll(broker: string, host: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
+    const interests = this.#find(broker, host)?.all() ?? [];
     const ending = interests.filter(({ destination }) => this.#demand.findRoute(destination, broker) === undefined);
     return this.#endIfProposed(ending, propose);
   }
 
   /** Like `endAll`, for the interests of all brokers in a virtual host. */
   endHost(host: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
-    const ending = this.#select((one) => one.host === host);
+    const brokers = [...this.#brokers.values(), ...this.#uncopied.values()].filter((one) => one.host === host);
+    const ending = brokers.flatMap(({ broker }) => this.#of(broker, host).all());
     return this.#endIfProposed(ending, propose);
   }
 
@@ -232,11 +229,6 @@ export class InterestSynchronizer {
     const interests = new BrokerInterests(broker, host);
     this.#brokers.set(keyInHost(broker, host), interests);
     return interests;
-  }
-
-  #select(isSelected: (one: { broker: string; host: string }) => boolean): readonly RemoteInterest[] {
-    const selected = [...this.#brokers.values(), ...this.#uncopied.values()].filter(isSelected);
-    return selected.flatMap(({ broker, host }) => this.#of(broker, host).all());
   }
 
   #endIfProposed(ending: readonly RemoteInterest[], propose: (changes: readonly InterestChange[]) => boolean): boolean {

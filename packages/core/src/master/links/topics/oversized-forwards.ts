@@ -115,11 +115,11 @@ export class OversizedForwards {
   }
 
   /**
-   * Deletes the broker's oversized messages, and returns their number. Null: an attempt is still open (`tried`), or the
+   * Deletes the queue's oversized messages, and returns their number. Null: an attempt is still open (`tried`), or the
    * log accepts nothing. In the second case, some messages may be deleted already.
    */
-  discard(broker: string): number | null {
-    const groups = [...this.#groups].filter(([, group]) => group.broker === broker);
+  discard(queue: string): number | null {
+    const groups = [...this.#groups].filter(([, group]) => group.queue === queue);
     if (groups.some(([, { tried }]) => tried > 0)) return null;
     let count = 0;
     for (const [key, group] of groups) {

@@ -1,9 +1,6 @@
-import { isTopic } from '@lockstep/kernel';
-
 import type { ForwardedMessage, ForwardingTarget } from '../../../links/forwarded-message.ts';
 import type { LinkContext } from '../link-context.ts';
 import type { Link } from '../protocol/link.ts';
-import { isAddressed } from '../transfers/forwarded-messages.ts';
 import { sizeOf } from './unstored-buffer.ts';
 import type { UnstoredMessage } from './unstored-messages.ts';
 
@@ -22,27 +19,13 @@ export class UnstoredRouter {
     this.#context = context;
   }
 
-  /**
-   * Takes a message from a link. A topic's message or a reply names its brokers in `to` (`isAddressed`). A message of
-   * an ordinary queue names none, and is for this broker. A queue here stores its message although the sender has kept
-   * no copy. False: the log accepts nothing now, and nothing has happened.
-   */
-  receive(message: ForwardedMessage): boolean {
-    const { unstored, writer } = this.#context.local;
+  /** Takes a topic's message from a link. It names its brokers in `to`. */
+  receive(message: ForwardedMessage): void {
+    const { unstored } = this.#context.local;
     const { broker: self } = this.#context.self;
-    const { destination } = message;
-
-    const isForThisBroker = !isAddressed(destination) || message.to.some(([broker]) => broker === self);
-    if (isForThisBroker && isTopic(destination)) {
-      unstored.deliver(message);
-    } else if (isForThisBroker) {
-      const isHandled = writer.enqueueUnnumbered(message);
-      if (!isHandled) return false;
-    }
-
+    if (message.to.some(([broker]) => broker === self)) unstored.deliver(message);
     const others = message.to.filter(([broker]) => broker !== self);
     if (others.length > 0) unstored.relay({ ...message, to: others, path: [...message.path, self] });
-    return true;
   }
 
   /**

@@ -3,7 +3,6 @@ import { isNamedQueue, isTopic } from '@lockstep/kernel';
 import { withoutOldExpiry } from '../../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
 import type { ReceivedTransfer } from '../../../links/link-command.ts';
-import { enqueueCommand } from '../../../model/commands/encoder.ts';
 import { commandType, commandVersion } from '../../../model/commands/format.ts';
 import { receiveMessageCommand } from '../../../model/commands/links.ts';
 import { encodeNotedRoute } from '../../../model/destinations/topic-route.ts';
@@ -188,27 +187,6 @@ export class TransferWriter {
     } else {
       this.#capacity.noteArrival(destination, position);
     }
-    return true;
-  }
-
-  /**
-   * Takes a queue's message of which the sender keeps no copy. False: the log accepts nothing now; true: it is stored
-   * or dropped.
-   */
-  enqueueUnnumbered(message: ForwardedMessage): boolean {
-    const { limits, proposer } = this.#context;
-    const { destination, timestampMs, headerBlock, body } = message;
-    const received = { destination, size: headerBlock.length + body.length };
-    const limit = limits.refusalOfReceived(received);
-    // The sender has kept no copy, so a refusal would lose the message. A full queue or virtual host therefore takes
-    // the message all the same. The link's *credit*, the number of messages that the sender may transfer, bounds the
-    // excess.
-    const isDropped = limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full';
-    if (isDropped) return true;
-    limits.reserve(received);
-    const position = proposer.propose([enqueueCommand(destination, timestampMs, message)]);
-    if (position === null) return false;
-    this.#capacity.noteArrival(destination, position);
     return true;
   }
 
