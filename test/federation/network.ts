@@ -135,14 +135,14 @@ export class Network {
   }
 
   async #configOf({ name, links = [], settings = {} }: BrokerPlan): Promise<string> {
-    const made = await Promise.all(
-      links.map(async (link) => {
-        const { to, ...given } = typeof link === 'string' ? { to: link } : link;
-        const ca = this.#brokers.get(to)?.secured?.caFile;
-        const trust = ca === undefined ? {} : { ...linkLogin, tls: { ca } };
-        return { name: to, uri: given['uri'] ?? (await this.#uriTo(name, to)), duplex: true, ...trust, ...given };
-      }),
-    );
+    const made = [];
+    // Links to the same broker share a proxy, which the first one opens.
+    for (const link of links) {
+      const { to, ...given } = typeof link === 'string' ? { to: link } : link;
+      const ca = this.#brokers.get(to)?.secured?.caFile;
+      const trust = ca === undefined ? {} : { ...linkLogin, tls: { ca } };
+      made.push({ name: to, uri: given['uri'] ?? (await this.#uriTo(name, to)), duplex: true, ...trust, ...given });
+    }
     return JSON.stringify({ ...settings, links: made });
   }
 

@@ -97,8 +97,8 @@ export const networkMutants: readonly NetworkMutant[] = [
     after(
       masterLinks,
       opening,
-      `for (const { broker } of local.state.interests.groups())
-        context.interests.endAll(broker, (changes) => local.propose({ type: 'interests', changes }), () => true);`,
+      `for (const { broker, host } of local.state.interests.groups())
+        context.interests.endAll(broker, host, (changes) => local.propose({ type: 'interests', changes }));`,
     ),
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {

@@ -7,8 +7,9 @@ import { startNetwork } from '../chaos/systems/network.ts';
 import type { NetworkSystem } from '../chaos/systems/network.ts';
 import { testScenario } from '../chaos/testing.ts';
 import { Network } from '../federation/network.ts';
-import { alarmOf, bodiesOf, numbered, send, subscribe, subscribeFor } from '../federation/outage-steps.ts';
+import { alarmOf, bodiesOf, cut, numbered, send, subscribe, subscribeFor } from '../federation/outage-steps.ts';
 import type { Launch } from '../harness/program-runs.ts';
+import { RawClient } from '../harness/raw-client.ts';
 import { buildReleased, isBefore, newestRelease, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
@@ -74,6 +75,27 @@ for (const [i, version] of testedReleases.filter((one) => !isBefore(one, '0.9.0'
       async (t) => upgradeInTurn(t, { build }, order),
     );
 }
+
+t.test(`a broker of ${newestRelease} keeps its link after a message for it was dropped`, async (t) => {
+  const launch = { build: await buildReleased(newestRelease) };
+  const network = await Network.start([{ name: 'paris' }, { name: 'rome', launch, links: ['paris'] }]);
+  t.teardown(async () => network.stop(!t.passing()));
+  const producer = await RawClient.connected(network.port('paris'));
+  const subscriber = await RawClient.connected(network.port('rome'));
+  const publish = (body: string): void => producer.say(`SEND\ndestination:/topic/t\npersistent:false\n\n${body}\0`);
+  subscriber.say('SUBSCRIBE\nid:1\ndestination:/topic/t\n\n\0');
+  await until('the subscriber to be known', () => {
+    publish('probe');
+    return subscriber.count('MESSAGE') > 0;
+  });
+  const heal = await cut(network, 'rome', 'paris');
+  publish('dropped');
+  await send(network.port('paris'), '/topic/t', ['stored']);
+  heal();
+  await until('the stored message', () => bodiesOf(subscriber).length > 0);
+  t.same(bodiesOf(subscriber), ['stored']);
+  t.notMatch(network.broker('rome').log(network.broker('rome').nodes[0]!), /protocol|can't be read|cannot be read/);
+});
 
 async function upgrade(network: Network, name: string): Promise<void> {
   const broker = network.broker(name);

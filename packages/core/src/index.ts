@@ -323,3 +323,4 @@ export { readRouteTopic } from './model/destinations/topic-route.ts';
 export { isWithin } from './model/due-period.ts';
 export type { DelaySelection, DuePeriod, ScheduleSelection } from './model/due-period.ts';
 export type { NamedFigures, StatisticsSource } from './port/statistics-source.ts';
+export { gapTopicsMax } from './master/links/protocol/messages.ts';

@@ -80,3 +80,10 @@ export interface TopicBinding {
   readonly position: number;
   readonly to: readonly string[];
 }
+
+/** A broker has missed topic messages of that virtual host, the first with the timestamp `sinceMs`. */
+export interface UntoldGap {
+  readonly broker: string;
+  readonly host: string;
+  readonly sinceMs: number;
+}

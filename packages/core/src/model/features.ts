@@ -15,6 +15,8 @@ export const featureLevels = {
   hashedIds: 11,
   /** The log tells the subscribers of topics that they may have missed messages of a linked broker. */
   linkGaps: 11,
+  /** The state keeps which links own message groups and exclusive queues. */
+  keptLinkOwners: 11,
   /** JMS clients can name a temporary destination as an ordinary queue or topic. */
   plainReplyAddresses: 11,
   /** The state has the prepared branches of two-phase commit. */

@@ -19,9 +19,11 @@ import {
   readFounding,
   readInterest,
   readLinkList,
+  readUntoldGap,
   writeFounding,
   writeInterest,
   writeLinkList,
+  writeUntoldGap,
 } from '../model/commands/links.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
@@ -30,10 +32,11 @@ import type { RemoteInterest } from '../links/remote-interests.ts';
 import { ReceivedNumbers } from '../links/received-numbers.ts';
 import type { NumberRange } from '../links/received-numbers.ts';
 import type { LinkedBroker, SeriesId } from '../links/series-id.ts';
-import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated-link-state.ts';
+import type { BoundCopy, BoundLink, OwningLink, QueuePlace } from '../state/links/replicated-link-state.ts';
 import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
 import { setFounding } from '../links/founding.ts';
 import type { Founding } from '../links/founding.ts';
+import type { UntoldGap } from '../links/link-command.ts';
 import type { LinkList } from '../links/network-links.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
@@ -57,8 +60,11 @@ const kind = {
   hasQueues: 115,
   linkList: 116,
   founding: 135,
-  /** From feature level 11. */
+  /** This kind and the later ones are written from feature level 11 on. */
   paused: 170,
+  keepsOwners: 220,
+  owner: 221,
+  untoldGap: 222,
 } as const;
 
 /** An item of a broker's link state. */
@@ -75,6 +81,10 @@ type Item =
   | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
   | { readonly kind: typeof kind.paused; readonly link: string }
+  | { readonly kind: typeof kind.keepsOwners }
+  /** Follows `keepsOwners`. */
+  | { readonly kind: typeof kind.owner; readonly owner: OwningLink }
+  | { readonly kind: typeof kind.untoldGap; readonly gap: UntoldGap }
   | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
       readonly kind: typeof kind.series;
@@ -108,6 +118,9 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const link of [...links.paused].toSorted()) items.push({ kind: kind.paused, link });
+  if (links.keepsOwners) items.push({ kind: kind.keepsOwners });
+  for (const owner of links.owningLinks.values()) if (owner.isKept) items.push({ kind: kind.owner, owner });
+  for (const gap of links.untoldGaps.values()) items.push({ kind: kind.untoldGap, gap });
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
@@ -127,14 +140,9 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.self:
       writePeer(out, item.self);
       break;
-    case kind.received: {
-      const { id, received, ended, refused } = item.progress;
-      writeSeries(out, id);
-      out.number(received);
-      out.byte(ended ? 1 : 0);
-      writeRefused(out, refused);
+    case kind.received:
+      writeProgress(out, item.progress);
       break;
-    }
     case kind.seen:
       writeText(out, item.origin);
       writeList(out, item.ranges, ([first, last]) => {
@@ -174,6 +182,14 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.paused:
       writeText(out, item.link);
       break;
+    case kind.keepsOwners:
+      break;
+    case kind.owner:
+      writeOwner(out, item.owner);
+      break;
+    case kind.untoldGap:
+      writeUntoldGap(out, item.gap);
+      break;
     case kind.forward:
       writeTopicCopy(out, item.forward);
       break;
@@ -187,6 +203,19 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
       writeCopy(out, item.copy);
       break;
   }
+}
+
+function writeProgress(out: ByteWriter, { id, received, ended, refused }: SeriesProgress): void {
+  writeSeries(out, id);
+  out.number(received);
+  out.byte(ended ? 1 : 0);
+  writeRefused(out, refused);
+}
+
+function writeOwner(out: ByteWriter, { queue, group, link }: OwningLink): void {
+  writeText(out, queue);
+  out.number(group);
+  writeText(out, link);
 }
 
 function writeWay(out: ByteWriter, { topic, origin, path }: ForwardWay, arrivedMs: number): void {
@@ -298,6 +327,15 @@ export class LinkItemReader {
         break;
       case kind.paused:
         links.setPaused(readText(input), true);
+        break;
+      case kind.keepsOwners:
+        links.keepsOwners = true;
+        break;
+      case kind.owner:
+        links.noteOwner(readText(input), input.number(), readText(input));
+        break;
+      case kind.untoldGap:
+        links.setUntoldGap(readUntoldGap(input), true);
         break;
       case kind.forward:
         restoreListedForward(this.#state, this.#topicCopy(input, 0));

@@ -204,7 +204,8 @@ export class Bridge<M extends BridgedMessage> {
       case 'locate':
         out.push({ type: 'toLink', message: { ...message, type: 'located', id: null } });
         break;
-      // The bridge ends no series, and asks for no ids.
+      // The bridge ends no series, asks for no ids, and takes no notices of gaps.
+      case 'gap':
       case 'ended':
       case 'located':
         break;

@@ -21,11 +21,13 @@
  * - `begin` and `end`: the sender continues or gives up a *series*, the consecutive numbers of its messages. The
  *   replies are `progress` and `ended`.
  * - `taken`: the receiver has stored all numbers `upTo` one, except the `refused` ones.
+ * - `gap`: a broker may have missed messages of these topics. Only a side whose hello has `takesGaps` gets it.
  * - `locate` and `located`: the sender asks which id the message with some number has at the receiver.
  *
  * A broker's *incarnation* is a number that rises when it loses data. `laterIncarnation` tells the receiver that the
  * sender knows a higher one than its hello states.
  */
+import { gapTopicsMax } from '@lockstep/core';
 import type {
   BrokerAnnouncement,
   BrokerDemand,
@@ -248,6 +250,16 @@ function readLimit(value: unknown): readonly [creditKey: string, limit: number] 
   return [readString(creditKey), limit === null ? Infinity : readNatural(limit)];
 }
 
+/** Longer than any destination. The names in a notice of a gap enter the receiver's log. */
+const nameLengthMax = 2048;
+
+function readGap({ broker, topics: topicsValue, firstMs, lastMs, hops }: Fields): ControlMessage {
+  const topics = readArray(topicsValue, readString);
+  check(topics.length <= gapTopicsMax && topics.every(({ length }) => length <= nameLengthMax));
+  const times = { firstMs: readNatural(firstMs), lastMs: readNatural(lastMs) };
+  return { type: 'gap', broker: readString(broker), topics, ...times, hops: readNatural(hops) };
+}
+
 /** As JSON. An unlimited grant is null there. */
 export function writeControl(message: ControlMessage): string {
   return JSON.stringify(withWireNames(message));
@@ -297,6 +309,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         sends: readBoolean(fields['sends']),
         takes: readBoolean(fields['takes']),
         ...(Object.keys(abilities).every((name) => fields[name] === true) ? {} : { isTooOld: true }),
+        ...(fields['takesGaps'] === true ? { takesGaps: true } : {}),
         ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
@@ -326,6 +339,8 @@ function readMessage(fields: Fields): ControlMessage | null {
       };
     case 'ended':
       return { type, series: readSeries(fields['series']), progress: readProgress(fields['progress']) };
+    case 'gap':
+      return readGap(fields);
     case 'locate':
       return { type, series: readSeries(fields['series']), number: readNatural(fields['number']) };
     case 'located': {

@@ -188,3 +188,37 @@ t.test('a group goes on waiting for its link if the new master rejects the annou
   t.same(delivered(net), ['b: 12']);
   t.end();
 });
+
+for (const [owned, group, attributes] of [
+  ['a group', 'g', null],
+  ['an exclusive consumer', '', exclusive],
+] as const) {
+  t.test(`${owned} keeps its link through a restart of all nodes, and a lost link is awaited once`, (t) => {
+    const net = chain('a', 'b');
+    const a = net.at('a');
+    const restart = (): void => {
+      net.down.add('b-a');
+      a.replace();
+      join(net, 'a', 'near', 10);
+    };
+    join(net, 'b', 'far', 10, attributes);
+    // No snapshot has the note of this message, which precedes the feature level.
+    send(net, 'a', '0', group && 'early');
+    a.featureLevel = 11;
+    send(net, 'a', '1', group);
+    restart();
+    send(net, 'a', '2', group);
+    net.down.clear();
+    net.run(3000);
+    t.same(delivered(net), ['b: 012']);
+
+    restart();
+    send(net, 'a', '3', group);
+    net.run(10_000);
+    t.same(delivered(net), ['a: 3']);
+    restart();
+    send(net, 'a', '4', group);
+    t.same(delivered(net), ['a: 4']);
+    t.end();
+  });
+}

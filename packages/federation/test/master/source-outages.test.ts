@@ -1,6 +1,7 @@
-// A subscriber learns of the messages that another broker has not kept for it during an outage.
+// A subscriber learns of the messages that another broker has dropped, or has not kept for it during an outage.
 import t from 'tap';
 
+import { LinkFilter } from '@lockstep/core';
 import type { BrokerLink } from '@lockstep/core';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
@@ -101,5 +102,112 @@ t.test('a broker that takes nothing over the link, or has an older member, marks
     heal(net);
     publish(a, 'local');
     t.equal(seenAt(a), 'local');
+  }
+});
+
+function publishUnstored(site: Site, body: string, to: string = topic): void {
+  site.publish(to, body, { persistence: 'no' });
+  site.net.run(20);
+}
+
+t.test('a message that is dropped in a short outage marks the next one of its topic only', async (t) => {
+  const [net, a, b, c] = createChain();
+  c.subscribe('o', '/topic/other');
+  c.subscribe('p', '/topic/*');
+  net.run();
+  cut(net);
+  publish(a, 'kept');
+  publishUnstored(a, 'lost');
+  publish(a, 'after');
+  heal(net);
+  a.publish('/topic/other', 'other');
+  publish(a, 'later');
+  t.equal(seenAt(b), 'kept !after later');
+  t.same([...c.gaps].map((i) => c.given[i]).toSorted(), ['p after', 's after']);
+});
+
+t.test('each message that a working link drops marks the next one', async (t) => {
+  const [, a, b, c] = createChain({ messageBytesMax: 30 });
+  for (const body of ['1', '2', '3']) {
+    publishUnstored(a, 'x'.repeat(100));
+    publishUnstored(a, body);
+  }
+  publishUnstored(a, '4');
+  t.same([seenAt(b), seenAt(c)], ['!1 !2 !3 4', '!1 !2 !3 4']);
+});
+
+t.test('drops that no message follows cost one entry a second, and mark a local message', async (t) => {
+  const [net, a, b] = createChain({ messageBytesMax: 30 });
+  const entries = b.log.commands.length;
+  for (let i = 0; i < 50; i++) publishUnstored(a, 'x'.repeat(100));
+  net.run(2000);
+  t.equal(b.log.commands.length - entries, 2);
+  publish(b, 'local');
+  t.equal(seenAt(b), '!local');
+});
+
+for (const [end, breakLink] of [
+  ['the connection', (net: Net) => net.break('a-b', null)],
+  ['the sender’s mastership', (net: Net) => net.at('a').changeMaster(false)],
+  ['the receiver’s mastership', (net: Net) => net.at('b').changeMaster(false)],
+] as const) {
+  t.test(`the end of ${end} leaves a mark only if messages may have been in transit`, async (t) => {
+    const [net, a, , c] = createChain();
+    publishUnstored(a, 'before');
+    net.tamper = (_, message) => (message.type === 'pass' ? [] : [message]);
+    publishUnstored(a, 'lost');
+    net.tamper = (_, message) => [message];
+    breakLink(net);
+    net.run(1500);
+    publishUnstored(a, 'after');
+    net.run(31_000);
+    breakLink(net);
+    net.run(1500);
+    publishUnstored(a, 'later');
+    t.equal(seenAt(c), 'before !after later');
+  });
+}
+
+t.test('a long outage of a one-way link marks the subscribers further on, also after a restart', async (t) => {
+  for (const restarts of [false, true]) {
+    const net = new Net('a', 'b', 'c');
+    for (const site of net.sites.values()) Object.assign(site, { holdMs, featureLevel: 11 });
+    const [a, b, c] = [...net.sites.values()] as [Site, Site, Site];
+    net.link('a', 'b', { reconnect: { ms: 20, msMax: 20 } });
+    net.link('b', 'c');
+    a.plans[0] = { ...a.plans[0]!, takes: false };
+    b.plans[0] = { ...b.plans[0]!, sends: false };
+    b.plans[1] = { ...b.plans[1]!, takes: false };
+    c.plans[0] = { ...c.plans[0]!, sends: false };
+    c.subscribe('s', '/topic/*');
+    net.run();
+    cut(net);
+    publish(a, 'kept', holdMs + 2000);
+    publish(a, 'lost');
+    if (restarts) a.replace();
+    heal(net);
+    publish(a, 'after');
+    publish(a, 'later');
+    t.same([seenAt(c), a.broker.replica.state.links.untoldGaps.size], ['kept !after later', 0]);
+  }
+});
+
+t.test('a notice names only topics that its link admits, and no broker of 0.10.0 gets one', async (t) => {
+  for (const isOld of [false, true]) {
+    const filter = new LinkFilter({ include: [], exclude: ['/topic/private'] }, '/');
+    const [net, a, b] = createChain({ filter });
+    b.subscribe('p', '/topic/*');
+    net.run();
+    const named = new Set<string>();
+    net.tamper = (from, message) => {
+      if (from === a && message.type === 'gap') for (const one of message.topics) named.add(one);
+      if (!isOld || message.type !== 'hello') return [message];
+      const { takesGaps: _, ...hello } = message;
+      return [hello];
+    };
+    cut(net);
+    for (const to of [topic, '/topic/private']) publishUnstored(a, 'lost', to);
+    heal(net);
+    t.same([...named], isOld ? [] : [topic]);
   }
 });

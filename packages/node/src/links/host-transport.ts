@@ -165,7 +165,8 @@ function withStatedSeries(message: Message): Message {
  * compile until it is listed here.
  *
  * Besides routes and carried messages, these have names: the queues of exclusive consumers (`formerClaims`), the queues
- * and patterns for which credit is counted (`creditKey`), and the topics that a refusal holds up (`shared`).
+ * and patterns for which credit is counted (`creditKey`), the topics that a refusal holds up (`shared`), and those of a
+ * gap.
  */
 function renameAll(message: Message, rename: Rename): Message {
   switch (message.type) {
@@ -198,6 +199,8 @@ function renameAll(message: Message, rename: Rename): Message {
       const shared = message.shared?.map(({ topics, numbers }) => ({ topics: topics.map(rename), numbers }));
       return shared === undefined ? message : { ...message, shared };
     }
+    case 'gap':
+      return { ...message, topics: message.topics.map(rename) };
     case 'begin':
     case 'progress':
     case 'end':

@@ -121,8 +121,9 @@ function localStore(broker: Broker, link: string, host: string): LocalStore {
   // counts its dropped messages after that object has closed, and reading `master.links` would then open a new one.
   const local = broker.master?.links;
   return {
+    // Another product is told of no gap, so the timestamp does not matter.
     countDropped: ({ destination, to }, cause) =>
-      local?.unstored.countDropped({ destination: inHost(host, destination), to }, cause),
+      local?.unstored.countDropped({ destination: inHost(host, destination), timestampMs: 0, to }, cause),
     bound: () => broker.master?.links?.state.seriesOf(link) ?? null,
     countFree: (queue) => {
       const capacity = broker.master?.links?.capacity.capacityFor(inHost(host, queue));

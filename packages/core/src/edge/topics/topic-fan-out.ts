@@ -4,7 +4,7 @@ import type { BrokerEffect, Message, SlowSubscriber } from '../../model/effects.
 import type { SubscriberDetails, SubscriptionDetails, TopicStatus } from '../../model/status.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
-import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
+import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { SessionKey, TopicInterest } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
@@ -280,6 +280,17 @@ export class TopicFanOut {
   /** Returns the subscriptions to other topics than advisories. */
   subscribers(): readonly TopicSubscription[] {
     return [...this.#topics].flatMap(([topic, consumers]) => (isAdvisoryTopic(topic) ? [] : [...consumers]));
+  }
+
+  /** Like `subscribers`, for those that can get a message of that topic or pattern. */
+  subscribersOf(topic: string): readonly TopicSubscription[] {
+    if (isAdvisoryTopic(topic)) return [];
+    const pattern = hasWildcard(topic) ? DestinationPattern.parse(topic) : undefined;
+    if (pattern === undefined) return [...this.#index.find(topic)];
+    const matches = (name: string): boolean => (hasWildcard(name) ? pattern.overlaps(name) : pattern.covers(name));
+    return [...this.#topics].flatMap(([name, consumers]) =>
+      matches(name) && !isAdvisoryTopic(name) ? [...consumers] : [],
+    );
   }
 
   /** Ends all subscriptions. */

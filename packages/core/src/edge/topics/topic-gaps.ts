@@ -24,11 +24,12 @@ export class TopicGaps {
 
   /**
    * There is a gap before the first message that arrives with that timestamp or a later one. Of the calls that wait for
-   * such a message, the first and the last count.
+   * such a message, the earliest and the latest timestamp count.
    */
   expectFrom(timestampMs: number): void {
-    if (this.#expectedFromMs === Infinity) this.#expectedFromMs = timestampMs;
-    else this.#expectedAgainMs = timestampMs;
+    const times = [this.#expectedFromMs, this.#expectedAgainMs, timestampMs].filter((ms) => ms !== Infinity);
+    this.#expectedFromMs = Math.min(...times);
+    if (times.length > 1) this.#expectedAgainMs = Math.max(...times);
   }
 
   /** The message has joined the backlog. */

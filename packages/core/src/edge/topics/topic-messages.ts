@@ -2,6 +2,7 @@ import { ByteReader, hostOf, isAdvisoryTopic, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { commandType, isTakeOver } from '../../model/commands/format.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
+import { readList, readText } from '../../model/commands/link-heads.ts';
 import { readPublicationHead } from '../../model/commands/topics.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
@@ -73,14 +74,18 @@ export class TopicMessages {
     else this.#deliverOnce(published, false);
   }
 
-  /** See `TransferWriter.reportGap`. */
+  /** See `TransferWriter.reportGap` and `reportMissed`. */
   #expectGap(command: Uint8Array): void {
     const input = new ByteReader(command);
     input.skip(2);
     const host = input.text();
-    const fromMs = input.number();
-    for (const consumer of new Set(this.#topics.subscribers()))
-      if (hostOf(consumer.destination) === host) consumer.expectGap(fromMs);
+    const topics = readList(input, () => readText(input));
+    const marksMs = readList(input, () => input.number());
+    const consumers =
+      topics.length === 0
+        ? this.#topics.subscribers().filter(({ destination }) => hostOf(destination) === host)
+        : topics.flatMap((topic) => this.#topics.subscribersOf(topic));
+    for (const consumer of new Set(consumers)) for (const ms of marksMs) consumer.expectGap(ms);
   }
 
   /** True if the message arrives for the first time. The log and a new master may repeat forwarded messages. */

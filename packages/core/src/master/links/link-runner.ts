@@ -9,6 +9,7 @@ import { peerStore } from './link-status.ts';
 import type { LinkInput, LinkStore } from './protocol/link-types.ts';
 import { Link } from './protocol/link.ts';
 import type { LinkAction } from './protocol/messages.ts';
+import type { GapReporter } from './topics/gap-reporter.ts';
 import type { SourceOutages } from './topics/source-outages.ts';
 import type { UnstoredRouter } from './topics/unstored-router.ts';
 import { isAddressed } from './transfers/forwarded-messages.ts';
@@ -37,12 +38,20 @@ export class LinkRunner {
   readonly #unstored: UnstoredRouter;
   /** Notes since when each broker is unreachable. */
   readonly #outages: SourceOutages;
+  readonly #gaps: GapReporter;
 
-  constructor(context: LinkContext, connections: ConnectionPort, unstored: UnstoredRouter, outages: SourceOutages) {
+  constructor(
+    context: LinkContext,
+    connections: ConnectionPort,
+    unstored: UnstoredRouter,
+    outages: SourceOutages,
+    gaps: GapReporter,
+  ) {
     this.#context = context;
     this.#connections = connections;
     this.#unstored = unstored;
     this.#outages = outages;
+    this.#gaps = gaps;
   }
 
   /** No link of that name may exist. */
@@ -50,7 +59,7 @@ export class LinkRunner {
     const { local, self, options, demand, links, linkOptions, outboxes } = this.#context;
     const { name } = added;
     linkOptions.set(name, added);
-    outboxes.set(name, new LinkOutbox(added, local, demand, this.#connections));
+    outboxes.set(name, new LinkOutbox(added, this.#context, this.#connections, this.#gaps));
     const store = this.#createStore(name);
     const complete = { ...added, self, checksInvariants: local.checksInvariants };
     links.set(name, new Link(complete, demand, store, options.random, local.now()));
@@ -80,6 +89,8 @@ export class LinkRunner {
       this.#outages.update(state === 'open' ? peer : link.peer, link.filter.host);
     if (link.state !== 'open') creditWatch.close(name);
     for (const action of actions) this.#perform(name, action);
+    // This follows the actions, because a link that closes sends its pending messages.
+    if (state === 'open' && link.state !== 'open') this.#gaps.handleDisconnect(name);
   }
 
   /** Writes what is ready in the link's outbox to its connection. */
@@ -131,6 +142,7 @@ export class LinkRunner {
       // A message that is not stored has arrived.
       case 'passOn': {
         const message = this.#withinFilter(name, action.message);
+        this.#gaps.noteCarried(name, message);
         // It waits among the proposals, so that it overtakes no stored message that the log has not accepted yet.
         proposals.add(() => {
           this.#unstored.receive(message);

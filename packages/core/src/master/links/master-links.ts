@@ -26,6 +26,7 @@ import type { LinkDetails, LinkInput } from './protocol/link-types.ts';
 import { forwardQueueIn } from './routing/replaced-brokers.ts';
 import type { EndedSubscriptions } from './routing/replaced-brokers.ts';
 import { ForwardReader, retryMs } from './topics/forward-reader.ts';
+import { GapReporter } from './topics/gap-reporter.ts';
 import { SourceOutages } from './topics/source-outages.ts';
 import { UnstoredRouter } from './topics/unstored-router.ts';
 import type { LinkOverflow } from './transfers/link-overflows.ts';
@@ -40,6 +41,7 @@ import type { LinkOverflow } from './transfers/link-overflows.ts';
  *   `UnstoredRouter`  routes the messages that are not stored
  *   `LinkReleases`    deletes what the log keeps about a link that is gone
  *   `SourceOutages`   tells subscribers of the messages that they have missed in a long outage
+ *   `GapReporter`     tells other brokers of the messages that they have missed
  *
  * For example, a message waits in /queue/jobs here, and a worker subscribes to that queue at the broker in Lyon:
  *
@@ -64,6 +66,7 @@ export class MasterLinks {
   readonly #forwards: ForwardReader;
   readonly #releases: LinkReleases;
   readonly #outages: SourceOutages;
+  readonly #gaps: GapReporter;
   readonly #startedMs: number;
 
   /**
@@ -87,9 +90,10 @@ export class MasterLinks {
     this.#context = context;
     this.#startedMs = local.now();
     this.#outages = new SourceOutages(context);
-    this.#runner = new LinkRunner(context, connections, unstored, this.#outages);
+    this.#gaps = new GapReporter(context, connections);
+    this.#runner = new LinkRunner(context, connections, unstored, this.#outages, this.#gaps);
     this.#forwards = new ForwardReader(context);
-    this.#exchange = new DemandExchange(context, this.#forwards, this.#outages);
+    this.#exchange = new DemandExchange(context, this.#forwards, this.#outages, this.#gaps);
     this.#releases = new LinkReleases(context, this.#exchange);
     this.#exchange.start();
     local.connect(context.remoteDemand, (message) => unstored.send(message));
@@ -126,7 +130,9 @@ export class MasterLinks {
       this.#runner.step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
     this.#runner.step(name, input);
     // A link that has rejected the message is not open any more.
-    if (input.type === 'received' && link.state === 'open') this.#exchange.handleReceived(name, input.message);
+    if (input.type !== 'received' || link.state !== 'open') return;
+    if (input.message.type === 'gap') this.#gaps.receive(input.message, link.filter.host);
+    else this.#exchange.handleReceived(name, input.message);
   }
 
   /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
@@ -147,6 +153,7 @@ export class MasterLinks {
     // A tick can close a link, which removes the routes over it.
     this.#exchange.applyRemoteDemand();
     this.#outages.reportDue();
+    this.#gaps.reportDue();
     // A release proposes directly, and must not overtake proposals that wait.
     if (proposals.isEmpty) this.#releases.releaseRemoved();
 
@@ -195,6 +202,7 @@ export class MasterLinks {
     // The log has not accepted some proposals, so they are tried again after a pause.
     if (!proposals.isEmpty) return retryMs;
     let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
+    nextMs = Math.min(nextMs, this.#gaps.nextMs);
     for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - local.now());
   }

@@ -2,7 +2,7 @@ import { assert, encodeText } from '@lockstep/kernel';
 import type { ByteReader } from '@lockstep/kernel';
 import type { Founding } from '../../links/founding.ts';
 import { hasHistory } from '../../links/forwarded-message.ts';
-import type { InterestChange, LinkCommand, QueueBinding, TopicBinding } from '../../links/link-command.ts';
+import type { InterestChange, LinkCommand, QueueBinding, TopicBinding, UntoldGap } from '../../links/link-command.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { writeStoredMessage } from './encoder.ts';
@@ -43,6 +43,10 @@ const kind = {
   beginForwardQueues: 115,
   route: 116,
   founding: 135,
+  /** This kind and the later ones need feature level 11. */
+  keepOwners: 220,
+  forgetOwners: 221,
+  untoldGap: 222,
 } as const;
 
 /** All known kinds of `link` commands. */
@@ -58,6 +62,12 @@ export type LinkEntry =
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
   /** See `ReplicatedLinkState.hasQueues`. */
   | { readonly type: 'beginForwardQueues' }
+  /** See `ReplicatedLinkState.keepsOwners`. */
+  | { readonly type: 'keepOwners' }
+  /** These links own no message group and no exclusive queue any more. */
+  | { readonly type: 'forgetOwners'; readonly links: readonly string[] }
+  /** Adds a broker to `ReplicatedLinkState.untoldGaps`, or removes it. */
+  | { readonly type: 'untoldGap'; readonly gap: UntoldGap; readonly isUntold: boolean }
   | { readonly type: 'founding'; readonly founding: Founding }
   | { readonly type: 'route'; readonly route: LinkList }
   | { readonly type: 'interests'; readonly changes: readonly InterestChange[] };
@@ -145,6 +155,14 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
       });
       break;
     case 'beginForwardQueues':
+    case 'keepOwners':
+      break;
+    case 'forgetOwners':
+      writeList(out, entry.links, (link) => writeText(out, link));
+      break;
+    case 'untoldGap':
+      writeUntoldGap(out, entry.gap);
+      out.byte(entry.isUntold ? 1 : 0);
       break;
     case 'founding':
       writeFounding(out, entry.founding);
@@ -189,6 +207,12 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
     }
     case kind.beginForwardQueues:
       return { type: 'beginForwardQueues' };
+    case kind.keepOwners:
+      return { type: 'keepOwners' };
+    case kind.forgetOwners:
+      return { type: 'forgetOwners', links: readList(input, () => readText(input)) };
+    case kind.untoldGap:
+      return { type: 'untoldGap', gap: readUntoldGap(input), isUntold: input.byte() === 1 };
     case kind.founding:
       return { type: 'founding', founding: readFounding(input) };
     case kind.route:
@@ -197,6 +221,16 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
       assert(code === kind.interests, `a command about links is of the unknown kind ${code}`);
       return { type: 'interests', changes: readList(input, () => readInterest(input)) };
   }
+}
+
+export function writeUntoldGap(out: ByteWriter, { broker, host, sinceMs }: UntoldGap): void {
+  writeText(out, broker);
+  writeText(out, host);
+  out.number(sinceMs);
+}
+
+export function readUntoldGap(input: ByteReader): UntoldGap {
+  return { broker: readText(input), host: readText(input), sinceMs: input.number() };
 }
 
 /**

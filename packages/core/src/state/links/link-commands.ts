@@ -141,6 +141,13 @@ export class LinkCommands {
       case 'route':
         // Records where a link of this broker, or the links of another broker, lead and what their filters admit.
         return void links.networkLinks.set(entry.route);
+      case 'keepOwners':
+        links.keepsOwners = true;
+        break;
+      case 'forgetOwners':
+        return links.forgetOwners(entry.links);
+      case 'untoldGap':
+        return links.setUntoldGap(entry.gap, entry.isUntold);
       case 'interests':
         // An *interest* says that another broker wants a topic.
         for (const change of entry.changes) links.setInterest(change);
@@ -314,7 +321,7 @@ export class LinkCommands {
       const isThere = queue?.list.find(position) === true;
       if (isThere && series !== undefined) {
         const { group } = queue.list;
-        if (group !== 0 || type === 'bindExclusive') this.#links.noteOwner({ queue: name, group, link });
+        if (group !== 0 || type === 'bindExclusive') this.#links.noteOwner(name, group, link);
         series.bind(this.#removeForLink(queue, creditKey));
       } else {
         if (isThere) queue.listener?.onUnchanged();

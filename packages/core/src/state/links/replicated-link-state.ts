@@ -14,7 +14,7 @@ import type { Founding } from '../../links/founding.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import { idInHost, isHostedId, keyInHost } from '../../links/hosted-ids.ts';
 import { TransferHistory } from '../../links/transfer-history.ts';
-import type { InterestChange } from '../../links/link-command.ts';
+import type { InterestChange, UntoldGap } from '../../links/link-command.ts';
 import type { ReceivedSeries, SeriesProgress } from '../../links/received-series.ts';
 import { RemoteInterests } from '../../links/remote-interests.ts';
 import { ReceivedNumbers } from '../../links/received-numbers.ts';
@@ -88,6 +88,8 @@ export interface OwningLink {
   /** See `groupKeyOf`; 0: the queue's exclusive consumer is behind the link. */
   readonly group: number;
   readonly link: string;
+  /** The note is part of the replicated state: see `keepsOwners`. */
+  readonly isKept: boolean;
 }
 
 /** A message that has left its queue for a link, and still counts there. */
@@ -100,6 +102,9 @@ interface MessageInTransfer {
 }
 
 const owningLinksMax = 16_384;
+
+/** The brokers whose gaps are remembered until they can be told. A further one displaces the oldest. */
+export const gapBrokersMax = 2000;
 
 /** Number of remembered topics whose last durable subscription was deleted. */
 const endedMax = 1000;
@@ -160,10 +165,15 @@ export class ReplicatedLinkState {
   /** Messages sent to and received from other brokers. Not part of the replicated state. */
   sentHistory: TransferHistory = new TransferHistory();
   receivedHistory: TransferHistory = new TransferHistory();
-  /**
-   * By queue and group, the latest last. A new master reads them (`AwaitedLinks`). Not part of the replicated state.
-   */
+  /** By queue and group, the latest last. A new master reads them (`AwaitedLinks`). */
   owningLinks: Map<string, OwningLink> = new Map();
+  /**
+   * New notes in `owningLinks` are part of the replicated state, from the entry `keepOwners` on. Nodes can differ in
+   * the earlier notes, which no snapshot has. These are the oldest, so they never displace a kept one.
+   */
+  keepsOwners = false;
+  /** The brokers that have missed topic messages and can't be told yet, by `keyInHost`, the latest last. */
+  readonly untoldGaps: Map<string, UntoldGap> = new Map();
   /** Not part of the replicated state; null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
   /**
@@ -202,7 +212,7 @@ export class ReplicatedLinkState {
     { sentHistory: left, receivedHistory: came, owningLinks }: ReplicatedLinkState,
     applied: number,
   ): void {
-    this.owningLinks = owningLinks;
+    if (!this.keepsOwners) this.owningLinks = owningLinks;
     this.sentHistory = left;
     this.receivedHistory = came;
     left.skippedTo(applied);
@@ -227,13 +237,25 @@ export class ReplicatedLinkState {
   }
 
   /** Notes that a message of the group, or for the exclusive consumer, was bound to the link. */
-  noteOwner(owner: OwningLink): void {
+  noteOwner(queue: string, group: number, link: string): void {
     // The lowest bit of a group's key marks the message that closes the group. The group then has no owner.
-    const closesGroup = owner.group % 2;
-    const key = `${owner.group - closesGroup} ${owner.queue}`;
+    const closesGroup = group % 2;
+    const key = `${group - closesGroup} ${queue}`;
     this.owningLinks.delete(key);
-    if (closesGroup === 0) this.owningLinks.set(key, owner);
+    if (closesGroup === 0) this.owningLinks.set(key, { queue, group, link, isKept: this.keepsOwners });
     if (this.owningLinks.size > owningLinksMax) this.owningLinks.delete(this.owningLinks.keys().next().value!);
+  }
+
+  forgetOwners(links: readonly string[]): void {
+    const forgotten = new Set(links);
+    for (const [key, { link }] of this.owningLinks) if (forgotten.has(link)) this.owningLinks.delete(key);
+  }
+
+  setUntoldGap(gap: UntoldGap, isUntold: boolean): void {
+    const key = keyInHost(gap.broker, gap.host);
+    if (isUntold) this.untoldGaps.set(key, gap);
+    else this.untoldGaps.delete(key);
+    if (this.untoldGaps.size > gapBrokersMax) this.untoldGaps.delete(this.untoldGaps.keys().next().value!);
   }
 
   /** True if other brokers have demand for the destination. */

@@ -9,6 +9,7 @@ import type { LinkContext } from '../link-context.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import { noteAnnouncedLinks } from '../routing/announced-links.ts';
 import type { ForwardReader } from '../topics/forward-reader.ts';
+import type { GapReporter } from '../topics/gap-reporter.ts';
 import type { SourceOutages } from '../topics/source-outages.ts';
 
 /**
@@ -50,11 +51,13 @@ export class DemandExchange {
   readonly #context: LinkContext;
   readonly #forwards: ForwardReader;
   readonly #outages: SourceOutages;
+  readonly #gaps: GapReporter;
 
-  constructor(context: LinkContext, forwards: ForwardReader, outages: SourceOutages) {
+  constructor(context: LinkContext, forwards: ForwardReader, outages: SourceOutages, gaps: GapReporter) {
     this.#context = context;
     this.#forwards = forwards;
     this.#outages = outages;
+    this.#gaps = gaps;
   }
 
   /**
@@ -182,6 +185,7 @@ export class DemandExchange {
     const released = replaced.update(demanded, local.now());
     const changes = interests.applyChanges(local.now(), released.length === 0 ? demanded : [...demanded, ...released]);
     if (changes.length > 0) proposals.add(() => local.propose({ type: 'interests', changes }));
+    this.#gaps.handleDemandChanges(demanded, changes);
 
     const queues = new Set<string>();
     for (const { destination, broker } of demanded) {

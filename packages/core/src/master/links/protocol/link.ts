@@ -122,6 +122,11 @@ export class Link<M> implements LinkCapacity {
     return this.#peer?.incarnation ?? 0;
   }
 
+  /** Whether the remote broker understands a `GapNotice`. */
+  get takesGaps(): boolean {
+    return this.#peer?.takesGaps === true;
+  }
+
   get state(): LinkPhase {
     return this.#state;
   }
@@ -322,7 +327,7 @@ export class Link<M> implements LinkCapacity {
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
     const { networkTtl } = this.#demand.options;
-    const hello = { type: 'hello', ...self, link: name, sends, takes, networkTtl } as const;
+    const hello = { type: 'hello', ...self, link: name, sends, takes, takesGaps: true, networkTtl } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
@@ -485,7 +490,7 @@ export class Link<M> implements LinkCapacity {
    * - To this side as the sender: `demand`, `grant` and `closeCredit` say what it may send. `progress`, `taken` and
    *   `ended` answer its `begin`, `handOver` and `end`.
    * - To this side as the receiver: `begin` and `end` open and end a series. `handOver` carries a stored message with
-   *   its number, and `pass` a non-stored one, which gets no answer.
+   *   its number, and `pass` a non-stored one, which gets no answer. `gap` tells of lost ones.
    * - `locate` and `located` find a transferred message for operators.
    */
   #handleMessage(
@@ -540,7 +545,8 @@ export class Link<M> implements LinkCapacity {
         this.#incoming.countReceived(message.creditKey);
         out.push({ type: 'passOn', message: message.message });
         return null;
-      // The caller handles both.
+      // The caller handles these.
+      case 'gap':
       case 'locate':
       case 'located':
         return null;

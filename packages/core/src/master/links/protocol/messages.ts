@@ -39,6 +39,8 @@ export interface LinkHello {
    * collect the messages of topics, and marks no retries. The field is never on the wire.
    */
   readonly isBridge?: true;
+  /** This side understands a `GapNotice`. Version 0.10.0 and bridges do not. */
+  readonly takesGaps?: true;
   /** This side ignores demand from more hops away, so the other side need not announce it. Absent for a bridge. */
   readonly networkTtl?: number;
   /**
@@ -53,12 +55,29 @@ export interface LinkHello {
   readonly messageBytesMax?: number;
 }
 
+export const gapTopicsMax = 100;
+
+/** From the sender: the subscribers at a broker may have missed messages. It has no reply. See `GapReporter`. */
+export interface GapNotice {
+  readonly type: 'gap';
+  /** The receiver, or a broker behind it. */
+  readonly broker: string;
+  /** Names and patterns, at most `gapTopicsMax`. */
+  readonly topics: readonly string[];
+  /** The timestamps of the first and the last message that may be missing. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+  /** The number of links that the notice has taken. */
+  readonly hops: number;
+}
+
 /**
  * The messages between two brokers on a link. Each arrives at most once and in order while the connection lives. `M`: a
  * broker message as it travels.
  */
 export type LinkMessage<M> =
   | LinkHello
+  | GapNotice
   /** From the receiver: what consumers there and on brokers beyond it want. */
   | { readonly type: 'demand'; readonly announcement: DemandAnnouncement }
   /**

@@ -16,6 +16,8 @@ export const linkPatienceMs = 10_000;
  * the link to Lyon is up and has its group back, or until `linkPatienceMs` has passed.
  */
 export class AwaitedLinks {
+  /** The links that were awaited in vain, and are still down. `QueueBinder` removes those that the log has forgotten. */
+  readonly missing: Set<string> = new Set();
   /** The keys of the message groups, by queue and then link. A queue waits exactly while it has an entry. */
   readonly #byQueue = new Map<string, Map<string, number[]>>();
   readonly #resume: (queue: string) => void;
@@ -34,6 +36,7 @@ export class AwaitedLinks {
     if (this.#byQueue.size === 0) return;
     timers.after(linkPatienceMs, () => {
       const queues = [...this.#byQueue.keys()];
+      for (const byLink of this.#byQueue.values()) for (const link of byLink.keys()) this.missing.add(link);
       this.#byQueue.clear();
       for (const queue of queues) resume(queue);
     });
@@ -48,6 +51,7 @@ export class AwaitedLinks {
    * for the link, `restore` gets the groups that the link owned under the previous master, before the queue resumes.
    */
   release(link: string, restore: (queue: string, groups: readonly number[]) => void): void {
+    this.missing.delete(link);
     for (const [queue, byLink] of this.#byQueue) {
       const groups = byLink.get(link);
       if (groups === undefined) continue;

@@ -2,6 +2,7 @@ import { isNamedQueue } from '@lockstep/kernel';
 
 import { joinDeadLetterReason } from '../../../model/dead-letter-reason.ts';
 import { DestinationPattern, hasWildcard } from '../../../model/destinations/destination-pattern.ts';
+import { hasFeature } from '../../../model/features.ts';
 import type { LinkChanges } from '../../../state/links/replicated-link-state.ts';
 import { dropsNonPersistent } from '../../../state/queues/last-delivery.ts';
 import type { MasterContext } from '../../master-context.ts';
@@ -59,6 +60,8 @@ export class QueueBinder {
    * span turns.
    */
   readonly #searches: Iterator<void>[] = [];
+  /** The entry `keepOwners` is proposed or applied. */
+  #keepsOwners: boolean;
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges, localPatterns: PatternDemand) {
     this.#context = context;
@@ -66,6 +69,7 @@ export class QueueBinder {
     this.#changes = changes;
     this.#localPatterns = localPatterns;
     this.#refused = new RefusedMessages(context.now);
+    this.#keepsOwners = context.state.links.keepsOwners;
   }
 
   /**
@@ -144,12 +148,25 @@ export class QueueBinder {
   /** Applies the changes since the last dispatch to the links' consumers. */
   applyChanges(): void {
     if (this.#remoteDemand === null) return;
+    this.#logOwners();
     this.#updateConsumers();
     // These messages were to be bound to a link, but the message or the link's series was gone when the entry was
     // applied. Their credit is free again.
     for (const credit of this.#changes.missed.splice(0)) this.#remoteDemand.returnCredit(credit);
     for (const { queue, position, broker } of this.#changes.refused.splice(0))
       this.#handleRefused(queue, position, broker);
+  }
+
+  /**
+   * Lets the notes about the links that own groups outlast a restart. The notes of a link that stays away are deleted,
+   * or each new master would wait for that link.
+   */
+  #logOwners(): void {
+    const { options, dispatcher } = this.#context;
+    const { missing } = dispatcher.awaitedLinks;
+    if ((this.#keepsOwners && missing.size === 0) || !hasFeature(options, 'keptLinkOwners')) return;
+    this.#keepsOwners ||= this.#proposer.propose({ type: 'keepOwners' });
+    if (missing.size > 0 && this.#proposer.propose({ type: 'forgetOwners', links: [...missing] })) missing.clear();
   }
 
   /** Binds the messages that were dispatched to links, with one command for each link and type. */

@@ -4,6 +4,7 @@ import type { LinkDropCause } from '../../../model/topic-drops.ts';
 import type { PublishedMessage } from '../../../protocol/messages.ts';
 import type { MasterContext } from '../../master-context.ts';
 import { retainUnstored } from '../../streams/retain-unstored.ts';
+import { MissedTopics } from './missed-topics.ts';
 
 /** A topic message that does not go through the log, on its way to other brokers. Nobody changes its bytes. */
 export interface UnstoredMessage {
@@ -42,6 +43,8 @@ export class UnstoredMessages {
    * link is up, and the messages count as dropped.
    */
   send = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
+  /** The losses that `GapReporter` has yet to report. */
+  readonly missed: MissedTopics = new MissedTopics();
   readonly #context: MasterContext;
   /** The log position of the last received topic message that is stored. */
   #lastStoredPosition = 0;
@@ -89,7 +92,7 @@ export class UnstoredMessages {
       // earlier one.
       const isInOrder = distribution.completed === distribution.last && after <= state.applied;
       if (isInOrder) topicDispatcher.publish(publication);
-      else options.onTopicDrop(destination, 'link-full', state.links.self.broker);
+      else this.countDropped({ destination, timestampMs, to: [[state.links.self.broker, 0]] }, 'link-full');
     } else distribution.add(publication, after);
     this.#lastUnstoredNumber = distribution.last;
 
@@ -151,7 +154,18 @@ export class UnstoredMessages {
   }
 
   /** Counts a non-stored message as missed by each broker that it is addressed to. */
-  countDropped({ destination, to }: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void {
-    for (const [broker] of to) this.#context.options.onTopicDrop(destination, cause, broker);
+  countDropped(
+    { destination, timestampMs, to }: Pick<ForwardedMessage, 'destination' | 'timestampMs' | 'to'>,
+    cause: LinkDropCause,
+  ): void {
+    for (const [broker] of to) {
+      this.#context.options.onTopicDrop(destination, cause, broker);
+      this.missed.addMessage(broker, destination, timestampMs);
+    }
+  }
+
+  /** Notes that the broker would miss a message of that topic or pattern that is published now. */
+  noteMissedNow(broker: string, topic: string): void {
+    this.missed.addMessage(broker, topic, Math.floor(this.#context.now()));
   }
 }

@@ -35,7 +35,7 @@ export class UnstoredRouter {
    */
   send({ message, after, state }: UnstoredMessage): void {
     const { local, router, links, outboxes } = this.#context;
-    const { destination, path } = message;
+    const { destination, timestampMs, path } = message;
     const nowMs = local.now();
     const bytes = sizeOf(message);
     const routed = { destination, path, arrivedMs: nowMs, bytes };
@@ -52,7 +52,7 @@ export class UnstoredRouter {
         targetsByLink.set(link, [...earlier, target]);
       } else {
         const cause = isRefused ? 'link-refused' : router.findDropCause(routed, broker);
-        local.unstored.countDropped({ destination, to: [target] }, cause);
+        local.unstored.countDropped({ destination, timestampMs, to: [target] }, cause);
       }
     }
 

@@ -5,8 +5,10 @@ import { compareSeries } from '../../../links/series-id.ts';
 import type { BoundCopy } from '../../../state/links/replicated-link-state.ts';
 import type { BrokerLink, ConnectionPort } from '../broker-links.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { LinkContext } from '../link-context.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import type { LinkAction } from '../protocol/messages.ts';
+import type { GapReporter } from '../topics/gap-reporter.ts';
 import { UnstoredBuffer } from '../topics/unstored-buffer.ts';
 import type { UnstoredMessage } from '../topics/unstored-messages.ts';
 
@@ -46,10 +48,15 @@ export class LinkOutbox {
   /** Messages that wait for a batch of announcements, in order. They move to `#waiting` when that `batch` is sent. */
   #held: { readonly action: SendAction; readonly batch: number }[] = [];
   readonly #unstored: UnstoredBuffer;
-  readonly #pass = (message: ForwardedMessage): void =>
+  readonly #gaps: GapReporter;
+  readonly #pass = (message: ForwardedMessage): void => {
+    this.#gaps.reportBefore(this.#link, message);
+    this.#gaps.noteCarried(this.#link, message);
     this.#connections.send(this.#link, { type: 'pass', creditKey: null, message });
+  };
 
-  constructor(link: BrokerLink, local: LocalBroker, demand: NetworkDemand, connections: ConnectionPort) {
+  constructor(link: BrokerLink, { local, demand }: LinkContext, connections: ConnectionPort, gaps: GapReporter) {
+    this.#gaps = gaps;
     this.#link = link.name;
     this.#unstored = new UnstoredBuffer(local.unstored, link.bytesPerSecondMax);
     this.#local = local;
@@ -144,6 +151,7 @@ export class LinkOutbox {
         if (message !== null) {
           const { series, number, settled, creditKey, isRetry } = action;
           const transfer = { type: 'handOver', series, number, settled, creditKey, isRetry, message } as const;
+          this.#gaps.reportBefore(this.#link, message);
           this.#connections.send(this.#link, transfer);
         }
       }

@@ -4,6 +4,7 @@ import { withoutOldExpiry } from '../../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
 import type { ReceivedTransfer } from '../../../links/link-command.ts';
 import { commandType, commandVersion } from '../../../model/commands/format.ts';
+import { writeList, writeText } from '../../../model/commands/link-heads.ts';
 import { receiveMessageCommand } from '../../../model/commands/links.ts';
 import { encodeNotedRoute } from '../../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../../model/features.ts';
@@ -13,6 +14,7 @@ import { originOf } from '../../../state/queues/dead-letter-origins.ts';
 import type { PricedMessage } from '../../limits/net-cost.ts';
 import type { MasterContext } from '../../master-context.ts';
 import type { LocalCapacityTracker } from '../demand/local-capacity-tracker.ts';
+import type { MissedMessages } from '../topics/missed-topics.ts';
 import type { UnstoredMessages } from '../topics/unstored-messages.ts';
 import { LinkOverflows } from './link-overflows.ts';
 import type { LinkOverflow } from './link-overflows.ts';
@@ -74,16 +76,31 @@ export class TransferWriter {
    * `gap:true` with its first message that was sent at `fromMs` or later. False: the log accepts nothing now.
    */
   reportGap(host: string, fromMs: number): boolean {
+    // The time of the links ignores `lockstep clocks set`, and that of the messages does not.
+    const sentFromMs = fromMs + this.#context.now() - this.#now();
+    return this.#proposeGap(host, [], [sentFromMs]);
+  }
+
+  /**
+   * Like `reportGap`, for the subscribers of some topics. They get the mark behind the first and behind the last of the
+   * missed messages, whose timestamps come from another broker's clock.
+   */
+  reportMissed({ host, topics, firstMs, lastMs }: MissedMessages): boolean {
+    const nowMs = this.#context.now();
+    return this.#proposeGap(host, [...topics], [Math.min(firstMs, nowMs), Math.min(lastMs, nowMs) + 1]);
+  }
+
+  /** `topics` empty: all of that host. `marksMs`: the first message sent at or after each of these times is marked. */
+  #proposeGap(host: string, topics: readonly string[], marksMs: readonly number[]): boolean {
     const { options, proposer } = this.#context;
     // Some member of this broker is too old for the entry, so the gap is not reported.
     if (!hasFeature(options, 'linkGaps')) return true;
-    // The time of the links ignores `lockstep clocks set`, and that of the messages does not.
-    const sentFromMs = fromMs + this.#context.now() - this.#now();
     const position = proposer.proposeOne((out) => {
       out.byte(commandVersion);
       out.byte(commandType.linkGap);
       out.text(host);
-      out.number(Math.max(0, Math.floor(sentFromMs)));
+      writeList(out, topics, (topic) => writeText(out, topic));
+      writeList(out, marksMs, (ms) => out.number(Math.max(0, Math.floor(ms))));
     });
     // Later non-stored messages must not overtake the entry, or they would lack the mark.
     if (position !== null) this.#unstored.noteStored(position);

@@ -1,0 +1,107 @@
+import { allTopics, hostOf, inHost, isNamedTopic } from '@lockstep/kernel';
+
+import { keyInHost } from '../../../links/hosted-ids.ts';
+import { gapBrokersMax } from '../../../state/links/replicated-link-state.ts';
+import { gapTopicsMax, isOtherProduct } from '../protocol/messages.ts';
+import type { GapNotice } from '../protocol/messages.ts';
+
+/** What one broker may have missed in one virtual host. `GapNotice` describes the fields. */
+export interface MissedMessages {
+  /** `keyInHost` of the broker and the host. */
+  readonly key: string;
+  readonly broker: string;
+  readonly host: string;
+  readonly topics: Set<string>;
+  firstMs: number;
+  lastMs: number;
+  hops: number;
+}
+
+/**
+ * The topics of which brokers may have missed messages, with one record for each broker and virtual host. More than
+ * `gapTopicsMax` topics become the pattern for all. Temporary topics and other products get no record.
+ */
+export class MissedTopics {
+  /** The records that have changed. A reader removes those that it has handled. */
+  readonly changed: Set<MissedMessages> = new Set();
+  readonly #byKey = new Map<string, MissedMessages>();
+
+  get isEmpty(): boolean {
+    return this.#byKey.size === 0;
+  }
+
+  get(broker: string, host: string): MissedMessages | undefined {
+    return this.#byKey.get(keyInHost(broker, host));
+  }
+
+  /** Notes one message by its timestamp. */
+  addMessage(broker: string, topic: string, timestampMs: number): void {
+    this.#add(broker, topic, timestampMs, timestampMs, 0);
+  }
+
+  addNotice({ broker, topics, firstMs, lastMs, hops }: Omit<GapNotice, 'type' | 'topics'> & Topics): void {
+    for (const topic of topics) this.#add(broker, topic, firstMs, lastMs, hops);
+  }
+
+  addAll(other: MissedTopics): void {
+    for (const missed of other.#byKey.values()) this.addNotice(missed);
+  }
+
+  delete(missed: MissedMessages): void {
+    this.#byKey.delete(missed.key);
+    this.changed.delete(missed);
+  }
+
+  #add(broker: string, topic: string, firstMs: number, lastMs: number, hops: number): void {
+    if (!isNamedTopic(topic) || isOtherProduct(broker)) return;
+    const host = hostOf(topic);
+    const key = keyInHost(broker, host);
+    let missed = this.#byKey.get(key);
+    if (missed === undefined) {
+      if (this.#byKey.size === gapBrokersMax) this.delete(this.#byKey.values().next().value!);
+      missed = { key, broker, host, topics: new Set(), firstMs, lastMs, hops };
+      this.#byKey.set(key, missed);
+    }
+    missed.firstMs = Math.min(missed.firstMs, firstMs);
+    missed.lastMs = Math.max(missed.lastMs, lastMs);
+    missed.hops = Math.min(missed.hops, hops);
+    this.changed.add(missed);
+
+    const { topics } = missed;
+    if (topics.has(topic)) return;
+    const all = inHost(host, allTopics);
+    if (topics.has(all)) return;
+    const coversAll = topic === all || topics.size === gapTopicsMax;
+    if (coversAll) topics.clear();
+    topics.add(coversAll ? all : topic);
+  }
+}
+
+interface Topics {
+  readonly topics: Iterable<string>;
+}
+
+/** A message that a connection carries has arrived after this time, or the missing heartbeats have ended it. */
+const inTransitMs = 30_000;
+
+/** What a connection has lately carried without a confirmation, and may therefore lose when it ends. */
+export class CarriedTopics {
+  /** Two periods of `inTransitMs`, the current one last. `usedMs`: when something was last added. */
+  #periods: { readonly topics: MissedTopics; readonly sinceMs: number; usedMs: number }[] = [];
+
+  /** Returns the records to which the caller adds what the connection carries now. */
+  at(nowMs: number): MissedTopics {
+    let current = this.#periods.at(-1);
+    if (current === undefined || nowMs >= current.sinceMs + inTransitMs) {
+      current = { topics: new MissedTopics(), sinceMs: nowMs, usedMs: nowMs };
+      this.#periods = [...this.#periods.slice(-1), current];
+    }
+    current.usedMs = nowMs;
+    return current.topics;
+  }
+
+  /** The connection has ended. Adds what may have been in transit to `missed`. */
+  end(nowMs: number, missed: MissedTopics): void {
+    for (const { topics, usedMs } of this.#periods.splice(0)) if (nowMs < usedMs + inTransitMs) missed.addAll(topics);
+  }
+}
