@@ -1,4 +1,7 @@
 // What subscribers, workers and operators see when a link or a whole broker is away.
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+
 import t from 'tap';
 
 import { RawClient } from '../harness/raw-client.ts';
@@ -8,7 +11,7 @@ import { bodiesOf, cut, run, send, subscribe } from './outage-steps.ts';
 
 const settings = { hosts: ['h', '127.0.0.1'], virtualHosts: [{ name: 'shop', groups: ['*'] }] };
 const network = await Network.start([
-  { name: 'hub', settings },
+  { name: 'hub', settings: { ...settings, journal: { snapshotBytes: '64KiB' } } },
   { name: 'rome', settings, links: ['hub', { to: 'hub', name: 'shop', host: 'shop', localHost: 'shop' }] },
 ]);
 t.teardown(async () => network.stop(!t.passing()));
@@ -56,8 +59,14 @@ t.test('a group stays behind its link when all nodes of its broker restart', asy
   const far = await subscribe(network.port('rome'), '/queue/jobs', 'ack:client-individual\n');
   await publish(await connect('hub', 'h'), '/queue/jobs', 'first', group);
   await far.frame('MESSAGE');
-  const heal = await cut(network, 'rome', 'hub');
+  // The restarted node does not apply the entries that its snapshot includes.
   const hub = network.broker('hub');
+  await send(network.port('hub'), '/queue/filler', ['large'], 100_000);
+  await until('a snapshot', async () => {
+    const files = await readdir(join(hub.nodes[0]!.data, 'snapshot')).catch(() => []);
+    return files.some((name) => name.endsWith('.snap'));
+  });
+  const heal = await cut(network, 'rome', 'hub');
   await hub.kill(hub.nodes[0]!, 'SIGTERM');
   hub.revive(hub.nodes[0]!);
   const near = await subscribe(network.port('hub'), '/queue/jobs');

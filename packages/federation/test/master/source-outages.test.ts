@@ -211,3 +211,15 @@ t.test('a notice names only topics that its link admits, and no broker of 0.10.0
     t.same([...named], isOld ? [] : [topic]);
   }
 });
+
+t.test('a notice reaches no other virtual host, and ends if it goes in a circle', async (t) => {
+  const [net, a, b, c] = createChain();
+  b.subscribe('h', '/topic@shop/t');
+  const notice = { type: 'gap', firstMs: 0, lastMs: 0 } as const;
+  a.send('a-b', { ...notice, broker: 'b', topics: ['/topic@shop/t', '/queue/q'], hops: 1 });
+  a.send('a-b', { ...notice, broker: 'c', topics: [topic], hops: 100 });
+  net.run();
+  b.publish('/topic@shop/t', 'tenant');
+  publish(a, 'plain');
+  t.same([seenAt(b), seenAt(c)], ['tenant plain', 'plain']);
+});

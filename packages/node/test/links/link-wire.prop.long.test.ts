@@ -77,6 +77,7 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     link: text,
     sends: fc.boolean(),
     takes: fc.boolean(),
+    takesGaps: fc.constant(true as const),
     networkTtl: fc.integer({ min: 1 }),
     bytesPerSecondMax: fc.integer({ min: 1 }),
     messageBytesMax: fc.integer({ min: 1 }),
@@ -102,6 +103,14 @@ const control: fc.Arbitrary<Message> = fc.oneof(
   objectOf({ type: fc.constant('progress' as const), progress }),
   objectOf({ type: fc.constant('taken' as const), upTo: natural, refused }),
   objectOf({ type: fc.constant('ended' as const), series, progress }),
+  objectOf({
+    type: fc.constant('gap' as const),
+    broker: id,
+    topics: list(text),
+    firstMs: natural,
+    lastMs: natural,
+    hops: natural,
+  }),
   objectOf({ type: fc.constant('locate' as const), series, number: natural }),
   objectOf({
     type: fc.constant('located' as const),
@@ -235,7 +244,11 @@ t.test('each large part of an announcement takes a turn of its own', async (t) =
 });
 
 t.test('an invalid link message ends the connection with an ERROR', async (t) => {
+  const gapIn = (topics: readonly string[]): string =>
+    `SEND\ndestination:/link\n\n${JSON.stringify({ type: 'gap', broker: 'b', topics, firstMs: 0, lastMs: 0, hops: 1 })}\0`;
   const frames = {
+    'a gap in too many topics': gapIn(Array.from({ length: 101 }, () => '/topic/t')),
+    'a gap with a long name': gapIn([`/topic/${'t'.repeat(3000)}`]),
     'invalid JSON': 'SEND\ndestination:/link\n\n{\0',
     'an unknown type': 'SEND\ndestination:/link\n\n{"type":"hallo"}\0',
     'a negative number': 'SEND\ndestination:/link\n\n{"type":"taken","upTo":-1,"refused":[]}\0',

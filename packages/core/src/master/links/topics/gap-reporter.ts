@@ -160,15 +160,17 @@ export class GapReporter {
    * messages, so it passes no filter that stops them. `generalLink` leads to the broker regardless of filters.
    */
   #takeByLink({ broker, host, topics }: MissedMessages, generalLink: string): ReadonlyMap<string, readonly string[]> {
-    const { local, router } = this.#context;
+    const { local, router, links } = this.#context;
     const byLink = new Map<string, string[]>();
-    const add = (link: string, topic: string): void => void byLink.set(link, [...(byLink.get(link) ?? []), topic]);
     for (const topic of topics) {
-      const link = router.linkTo({ destination: topic, path: [], arrivedMs: 0, bytes: 0 }, broker);
-      if (link !== undefined) add(link.name, topic);
-      else if (hasWildcard(topic)) add(generalLink, inHost(host, allTopics));
-      else if (!local.state.isExcluded(topic, broker, [])) continue;
-      topics.delete(topic);
+      const routed = router.linkTo({ destination: topic, path: [], arrivedMs: 0, bytes: 0 }, broker)?.name;
+      const link = routed ?? (hasWildcard(topic) ? generalLink : undefined);
+      // The routes of a link that has just broken end over several turns.
+      if (link !== undefined && links.get(link)?.state === 'open') {
+        const named = routed === undefined ? inHost(host, allTopics) : topic;
+        byLink.set(link, [...(byLink.get(link) ?? []), named]);
+        topics.delete(topic);
+      } else if (link === undefined && local.state.isExcluded(topic, broker, [])) topics.delete(topic);
     }
     return byLink;
   }
