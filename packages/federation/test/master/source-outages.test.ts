@@ -123,7 +123,7 @@ t.test('a message that is dropped in a short outage marks the next one of its to
   a.publish('/topic/other', 'other');
   publish(a, 'later');
   t.equal(seenAt(b), 'kept !after later');
-  t.same([...c.gaps].map((i) => c.given[i]).toSorted(), ['p after', 's after']);
+  t.same([...c.gaps].map((i) => c.given[i]!).toSorted(), ['p after', 's after']);
 });
 
 t.test('each message that a working link drops marks the next one', async (t) => {
@@ -202,7 +202,8 @@ t.test('a notice names only topics that its link admits, and no broker of 0.10.0
     net.tamper = (from, message) => {
       if (from === a && message.type === 'gap') for (const one of message.topics) named.add(one);
       if (!isOld || message.type !== 'hello') return [message];
-      const { takesGaps: _, ...hello } = message;
+      const hello = { ...message };
+      delete hello.takesGaps;
       return [hello];
     };
     cut(net);

@@ -59,7 +59,7 @@ export class LinkRunner {
     const { local, self, options, demand, links, linkOptions, outboxes } = this.#context;
     const { name } = added;
     linkOptions.set(name, added);
-    outboxes.set(name, new LinkOutbox(added, this.#context, this.#connections, this.#gaps));
+    outboxes.set(name, new LinkOutbox(added, local, demand, this.#connections, this.#gaps));
     const store = this.#createStore(name);
     const complete = { ...added, self, checksInvariants: local.checksInvariants };
     links.set(name, new Link(complete, demand, store, options.random, local.now()));

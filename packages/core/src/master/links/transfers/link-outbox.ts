@@ -5,10 +5,8 @@ import { compareSeries } from '../../../links/series-id.ts';
 import type { BoundCopy } from '../../../state/links/replicated-link-state.ts';
 import type { BrokerLink, ConnectionPort } from '../broker-links.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import type { LinkContext } from '../link-context.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import type { LinkAction } from '../protocol/messages.ts';
-import type { GapReporter } from '../topics/gap-reporter.ts';
 import { UnstoredBuffer } from '../topics/unstored-buffer.ts';
 import type { UnstoredMessage } from '../topics/unstored-messages.ts';
 
@@ -16,6 +14,12 @@ type SendAction =
   | Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>
   /** At this place in the order, the messages of the `UnstoredBuffer` up to the number `through` are sent. */
   | { readonly type: 'sendUnstored'; readonly through: number };
+
+/** The part of `GapReporter` that learns of each message before it is written. */
+interface OutboxGaps {
+  reportBefore(link: string, message: ForwardedMessage): void;
+  noteCarried(link: string, message: ForwardedMessage): void;
+}
 
 /** Records that are read from the log at a time. */
 const recordsPerReadMax = 64;
@@ -48,14 +52,20 @@ export class LinkOutbox {
   /** Messages that wait for a batch of announcements, in order. They move to `#waiting` when that `batch` is sent. */
   #held: { readonly action: SendAction; readonly batch: number }[] = [];
   readonly #unstored: UnstoredBuffer;
-  readonly #gaps: GapReporter;
+  readonly #gaps: OutboxGaps;
   readonly #pass = (message: ForwardedMessage): void => {
     this.#gaps.reportBefore(this.#link, message);
     this.#gaps.noteCarried(this.#link, message);
     this.#connections.send(this.#link, { type: 'pass', creditKey: null, message });
   };
 
-  constructor(link: BrokerLink, { local, demand }: LinkContext, connections: ConnectionPort, gaps: GapReporter) {
+  constructor(
+    link: BrokerLink,
+    local: LocalBroker,
+    demand: NetworkDemand,
+    connections: ConnectionPort,
+    gaps: OutboxGaps,
+  ) {
     this.#gaps = gaps;
     this.#link = link.name;
     this.#unstored = new UnstoredBuffer(local.unstored, link.bytesPerSecondMax);
