@@ -27,8 +27,11 @@ for (const [topics, older] of [[1], [500], [500, 'hub'], [500, 'branch']] as con
     await subscribeFor(network, 'hub', '/topic/news', ['branch']);
     const worker = await connect(network.broker('hub').failoverUri);
     const producer = await connect(network.broker('branch').failoverUri);
+    t.teardown(() => Promise.all([worker.close(), producer.close()]));
     const received: number[] = [];
-    await worker.work('/queue/orders', (job) => void received.push(Number(job.text())), { prefetch: 10 });
+    // The client cannot ask a broker of 0.9.0 for further attempts.
+    const options = { prefetch: 10, attempts: 1 };
+    await worker.work('/queue/orders', (job) => void received.push(Number(job.text())), options);
     let sent = 0;
     const produceUntil = async (isDone: () => boolean): Promise<void> => {
       while (!isDone()) {
@@ -45,6 +48,5 @@ for (const [topics, older] of [[1], [500], [500, 'hub'], [500, 'branch']] as con
     t.comment(`${sent - received.length} of ${sent} messages are left`);
     if (older !== 'branch') t.ok(sent < sentMax, 'the backlog has ended beside the producer');
     await until('all messages', () => received.length >= sent);
-    await Promise.all([worker.close(), producer.close()]);
     t.same(received, [...Array(sent).keys()]);
   });
