@@ -124,13 +124,16 @@ export function lossText(data: OfflineData, damages: readonly AssessedDamage[]):
 }
 
 /** Null: the damage itself costs no message. */
-function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedDamage[]): string | null {
+function damagedMessagesText({ state, survey }: OfflineData, damages: readonly AssessedDamage[]): string | null {
   const costsNothing = ({ severity, kind }: AssessedDamage): boolean =>
     severity === 'harmless' || kind === 'votes' || (kind === 'segment' && state.lost.length === 0);
   if (damages.every(costsNothing)) return null;
   const lost = new Set(damages.flatMap(({ messages }) => messages.map(({ id }) => id)));
   for (const index of state.lost) if (!state.settled.has(index)) lost.add(String(index));
   for (const index of state.broker.replica.linkRecovery.unforwarded) lost.add(String(index));
+  // The replay ends before a damaged last entry. That may have been a message, whatever kind its bytes show now.
+  for (const { kind, entries } of damages)
+    if (kind === 'record' && entries !== null && entries.to > survey.log.lastIndex) lost.add(String(entries.to));
   if (lost.size === 0)
     return lacksEnd(damages) ? 'an unknown number of messages lost' : 'the data listed above is lost';
   return `at ${lacksEnd(damages) ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
