@@ -8,7 +8,7 @@ import type { DemandChange } from '../demand/network-demand.ts';
 import type { LinkContext } from '../link-context.ts';
 import type { GapNotice } from '../protocol/messages.ts';
 import { CarriedTopics } from './missed-topics.ts';
-import type { MissedMessages, MissedTopics } from './missed-topics.ts';
+import type { BrokerGap, MissedTopics } from './missed-topics.ts';
 
 /** The interval between the notices that no message follows. */
 const reportEveryMs = 1000;
@@ -46,7 +46,7 @@ export class GapReporter {
   /** The keys of `untoldGaps`, with this master's proposals. */
   readonly #logged: Set<string>;
   /** The records of this broker itself whose entries wait for the log. */
-  readonly #proposing = new WeakSet<MissedMessages>();
+  readonly #proposing = new WeakSet<BrokerGap>();
   #nextReportMs = 0;
 
   constructor(context: LinkContext, connections: ConnectionPort) {
@@ -132,7 +132,7 @@ export class GapReporter {
     if (missed !== undefined) this.#report(missed);
   }
 
-  #report(missed: MissedMessages): void {
+  #report(missed: BrokerGap): void {
     const { self, demand } = this.#context;
     this.#missed.changed.delete(missed);
     if (missed.broker === self.broker) return this.#tellSubscribers(missed);
@@ -144,7 +144,7 @@ export class GapReporter {
   }
 
   /** The entry waits in line with the messages from links, and includes the losses that are noted until its turn. */
-  #tellSubscribers(missed: MissedMessages): void {
+  #tellSubscribers(missed: BrokerGap): void {
     const { local, proposals } = this.#context;
     if (this.#proposing.has(missed)) return;
     this.#proposing.add(missed);
@@ -159,7 +159,7 @@ export class GapReporter {
    * Removes the topics that have a route from the record, and returns them by link. A topic's name takes the way of its
    * messages, so it passes no filter that stops them. `generalLink` leads to the broker regardless of filters.
    */
-  #takeByLink({ broker, host, topics }: MissedMessages, generalLink: string): ReadonlyMap<string, readonly string[]> {
+  #takeByLink({ broker, host, topics }: BrokerGap, generalLink: string): ReadonlyMap<string, readonly string[]> {
     const { local, router, links } = this.#context;
     const byLink = new Map<string, string[]>();
     for (const topic of topics) {
@@ -176,7 +176,7 @@ export class GapReporter {
   }
 
   /** The notice passes the link's outbox. Its timestamps keep the mark from older messages that still wait there. */
-  #send(name: string, { broker, firstMs, lastMs, hops }: MissedMessages, topics: readonly string[]): void {
+  #send(name: string, { broker, firstMs, lastMs, hops }: BrokerGap, topics: readonly string[]): void {
     if (this.#context.links.get(name)?.takesGaps !== true) return;
     const notice = { type: 'gap', broker, topics, firstMs, lastMs, hops: hops + 1 } as const;
     this.#connections.send(name, notice);
@@ -184,7 +184,7 @@ export class GapReporter {
     this.#carriedBy(name).addNotice({ ...notice, hops });
   }
 
-  #logUntold({ key, broker, host, topics, firstMs }: MissedMessages): void {
+  #logUntold({ key, broker, host, topics, firstMs }: BrokerGap): void {
     const { local, proposals } = this.#context;
     const isUntold = topics.size > 0;
     if (isUntold === this.#logged.has(key) || !local.hasFeature('linkGaps')) return;

@@ -6,7 +6,7 @@ import { gapTopicsMax, isOtherProduct } from '../protocol/messages.ts';
 import type { GapNotice } from '../protocol/messages.ts';
 
 /** What one broker may have missed in one virtual host. `GapNotice` describes the fields. */
-export interface MissedMessages {
+export interface BrokerGap {
   /** `keyInHost` of the broker and the host. */
   readonly key: string;
   readonly broker: string;
@@ -23,14 +23,14 @@ export interface MissedMessages {
  */
 export class MissedTopics {
   /** The records that have changed. A reader removes those that it has handled. */
-  readonly changed: Set<MissedMessages> = new Set();
-  readonly #byKey = new Map<string, MissedMessages>();
+  readonly changed: Set<BrokerGap> = new Set();
+  readonly #byKey = new Map<string, BrokerGap>();
 
   get isEmpty(): boolean {
     return this.#byKey.size === 0;
   }
 
-  get(broker: string, host: string): MissedMessages | undefined {
+  get(broker: string, host: string): BrokerGap | undefined {
     return this.#byKey.get(keyInHost(broker, host));
   }
 
@@ -47,7 +47,7 @@ export class MissedTopics {
     for (const missed of other.#byKey.values()) this.addNotice(missed);
   }
 
-  delete(missed: MissedMessages): void {
+  delete(missed: BrokerGap): void {
     this.#byKey.delete(missed.key);
     this.changed.delete(missed);
   }

@@ -14,7 +14,7 @@ import { originOf } from '../../../state/queues/dead-letter-origins.ts';
 import type { PricedMessage } from '../../limits/net-cost.ts';
 import type { MasterContext } from '../../master-context.ts';
 import type { LocalCapacityTracker } from '../demand/local-capacity-tracker.ts';
-import type { MissedMessages } from '../topics/missed-topics.ts';
+import type { BrokerGap } from '../topics/missed-topics.ts';
 import type { UnstoredMessages } from '../topics/unstored-messages.ts';
 import { LinkOverflows } from './link-overflows.ts';
 import type { LinkOverflow } from './link-overflows.ts';
@@ -85,7 +85,7 @@ export class TransferWriter {
    * Like `reportGap`, for the subscribers of some topics. They get the mark behind the first and behind the last of the
    * missed messages, whose timestamps come from another broker's clock.
    */
-  reportMissed({ host, topics, firstMs, lastMs }: MissedMessages): boolean {
+  reportMissed({ host, topics, firstMs, lastMs }: BrokerGap): boolean {
     const nowMs = this.#context.now();
     return this.#proposeGap(host, [...topics], [Math.min(firstMs, nowMs), Math.min(lastMs, nowMs) + 1]);
   }
