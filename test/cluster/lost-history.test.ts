@@ -1,6 +1,5 @@
 /** Nodes that return with a history which the broker lacks, or without the one that it has. */
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 
 import t from 'tap';
 
@@ -40,15 +39,6 @@ function untilStatus(node: ProcessNode, text: string): Promise<string> {
     const { stdout } = await lockstep('status', ...admin(node));
     return stdout.includes(text) && stdout;
   });
-}
-
-/** Adds a node with outdated data, starts it again as it advises, and waits until it has caught up. */
-async function addAgain(cluster: ProcessCluster, node: ProcessNode, master: ProcessNode): Promise<void> {
-  await lockstep('members', 'add', `${node.id}=127.0.0.1:${node.peerPort}`, '--standby', ...admin(master));
-  await cluster.logged(node, /start the node again: it moves its data/);
-  await until('the node to end', () => node.process === null);
-  cluster.revive(node);
-  await untilStatus(node, `is a standby of ${master.id}`);
 }
 
 t.test('a reader gets a gap after a start from a snapshot of the file system, and none after a restart', async (t) => {
@@ -102,15 +92,12 @@ t.test('after the loss of a majority, the printed advice keeps the messages of a
   cluster.revive(keeper);
   const status = await untilStatus(keeper, '`lockstep restore DATA... --admin URL`');
   t.notMatch(`${status}${cluster.log(keeper)}`, /empty data directory/);
-  await addAgain(cluster, keeper, survivor);
-  await until('the alarm about the former data', async () =>
-    (await lockstep('alarms', ...admin(keeper))).stdout.includes('has set its former data aside'),
-  );
+  await cluster.kill(keeper);
   t.match(await lockstep('restore', keeper.data, '--yes', ...admin(survivor)), { stdout: /^5 messages imported/ });
   t.same(bodiesOf((await read(survivor, 'only4')).slice(1)), numbered('only', 5));
-  const folder = readdirSync(keeper.data).find((name) => name.startsWith('replaced-'))!;
-  rmSync(join(keeper.data, folder), { recursive: true });
-  await until('the alarm to end', async () => !(await lockstep('alarms', ...admin(keeper))).stdout.includes('aside'));
+  renameSync(keeper.data, `${keeper.data}-former`);
+  cluster.revive(keeper);
+  await untilStatus(keeper, `is a slave of ${survivor.id}`);
 });
 
 t.test('a first site without its disks waits for the standby site, and loses nothing if it has served', async (t) => {

@@ -129,7 +129,7 @@ t.test('an empty first site founds no broker beside its standby member, which re
   t.same(await drill.take('/queue/q'), marked(['old', 'new']));
 });
 
-t.test('a node that returns after a recovery names `restore`, and sets its data aside when it is added', async (t) => {
+t.test('a node that returns after a recovery names `restore`, and keeps its data when it is added', async (t) => {
   const drill = await Drill.open({ sizes: [3, 0] });
   const { sites, operator, master } = drill;
   const survivor = sites.active.find((one) => one !== master)!;
@@ -150,8 +150,14 @@ t.test('a node that returns after a recovery names `restore`, and sets its data 
   await sites.pass(3000);
   t.same(foldersOf(survivor), [], 'the former cluster cannot make the recovered node yield');
   for (const one of others) if (one !== master) sites.kill(one);
-  await sites.addStandby();
-  t.match(await restoreFolder(drill, master), /^1 message imported/);
+  const address = { host: master.id, port: 61619 };
+  const addition = { type: 'add', id: master.id, address, witness: false, standby: true } as const;
+  await sites.settle('the addition', sites.master!.changeMembers(addition));
+  await sites.pass(10_000);
+  t.same([sites.master!.log.isMember(master.id), foldersOf(master)], [true, []], 'the recovery may be a rehearsal');
+  sites.kill(master);
+  const source = await operator.keepDirectory('former', master.host);
+  t.match((await drill.reconcile([source])).text, /^1 message imported/);
   t.same(await drill.take('/queue/q'), marked(['only there']));
 });
 

@@ -213,8 +213,11 @@ function isFromRemovedMember(own: OwnSide, { node, kind, takeover }: PeerHello, 
 }
 
 /**
- * Whether the other node is a member of this cluster, but still has the data of a cluster that this cluster has
- * replaced.
+ * Whether the other node is a member of this cluster, but still has the data of a cluster that a takeover has replaced,
+ * or of a restore that never served.
+ *
+ * A restore replaces no cluster, even one that has no leader now. This node may be a rehearsal, and the other one a
+ * member of the real broker that is cut off or in an election.
  */
 function mustYield(own: OwnSide, hello: PeerHello): boolean {
   const { local, identity } = own;
@@ -223,8 +226,7 @@ function mustYield(own: OwnSide, hello: PeerHello): boolean {
   if (keptPosition(identity.takeover, hello.clusterId) !== null) return true;
   // This node's takeover has left the other node behind, but the notice does not name that node's cluster. That happens
   // if the first site had lost its disks before the takeover, and its empty nodes had founded a new cluster.
-  if (hello.takeover === undefined && isLeftBehind(own, hello)) return true;
-  return own.formerClusters.includes(hello.clusterId!);
+  return hello.takeover === undefined && isLeftBehind(own, hello);
 }
 
 function isLeftBehind({ identity: { leftBehind } }: OwnSide, { node }: PeerHello): boolean {

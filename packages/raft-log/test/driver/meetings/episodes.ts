@@ -231,7 +231,22 @@ async function rehearse(fleet: Fleet): Promise<void> {
   await fleet.requireOneBroker();
   fleet.require('production keeps its cluster', fleet.status(node)!.clusterId === clusterId);
   fleet.require('a rehearsal adds no node of production', fleet.status(rehearsalMachine)!.members.length === 1);
+  if (!isClosed())
+    await addAtRehearsal(
+      fleet,
+      fleet.members.find((name) => name !== node)!,
+    );
   fleet.stop(rehearsalMachine);
+}
+
+/** An operator adds a member of production at the copy. That member keeps its data, even while it has no leader. */
+async function addAtRehearsal(fleet: Fleet, name: string): Promise<void> {
+  await fleet.retry(`${name} is added at the rehearsal`, () => fleet.add(name, rehearsalMachine));
+  await fleet.pass(3000);
+  fleet.isolate(name);
+  await fleet.pass(5000);
+  fleet.heal();
+  await fleet.requireOneBroker();
 }
 
 /** All members but one start with empty disks. */

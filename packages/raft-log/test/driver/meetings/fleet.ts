@@ -145,8 +145,7 @@ export class Fleet {
   }
 
   /** Returns whether the change is known to be made. */
-  async change(change: MembershipChange): Promise<boolean> {
-    const [leader] = this.leaders;
+  async change(change: MembershipChange, leader: string | undefined = this.leaders[0]): Promise<boolean> {
     if (leader === undefined) return false;
     let isDone: boolean | undefined;
     const { members } = this.cluster.member(leader).log!;
@@ -156,9 +155,9 @@ export class Fleet {
     return isDone!;
   }
 
-  add(name: string): Promise<boolean> {
+  add(name: string, leader?: string): Promise<boolean> {
     const witness = name === this.witness;
-    return this.change({ add: [{ id: name as NodeId, role: 'voter', witness, address: `${name}:${port}` }] });
+    return this.change({ add: [{ id: name as NodeId, role: 'voter', witness, address: `${name}:${port}` }] }, leader);
   }
 
   remove(name: string): Promise<boolean> {
