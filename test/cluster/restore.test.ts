@@ -123,6 +123,48 @@ t.test('an empty node gets the whole state before a link opens, and the other no
   t.match(await at(branch, 'restore', late, '--only', 'copies'), { code: 1, stderr: /no history in common/ });
 });
 
+t.test('the other site joins as standby members, and a rehearsal takes no member from the broker', async (t) => {
+  const cluster = await prepare(t, { nodes: 2 });
+  const [a, b] = cluster.nodes as [ProcessNode, ProcessNode];
+  const addressOf = ({ id, peerPort }: ProcessNode): string => `${id}=127.0.0.1:${peerPort}`;
+  const alone = (node: ProcessNode): string[] => ['--members', addressOf(node)];
+  const rolesAt = (node: ProcessNode): Promise<string> =>
+    until('the second member to catch up', async () => {
+      const { members = [], commitIndex } = (await cluster.status(node)) ?? {};
+      const isLevel = members.length === 2 && members.every(({ matchIndex }) => matchIndex === commitIndex);
+      return (
+        isLevel &&
+        members
+          .map(({ id, role }) => `${id} ${role}`)
+          .sort()
+          .join()
+      );
+    });
+  cluster.revive(a, alone(a));
+  cluster.revive(b);
+  await cluster.master(b);
+  await until('the addition', async () => (await at(a, 'members', 'add', addressOf(b), '--standby')).code === 0);
+  await rolesAt(a);
+  const backup = join(cluster.directory, 'backup');
+  await at(a, 'backup', backup);
+  for (const node of cluster.nodes) await cluster.kill(node);
+  for (const node of cluster.nodes) rmSync(node.data, { recursive: true });
+
+  const restored = await lockstep('restore', backup, '--data', a.data, '--node', 'a', '--yes');
+  t.match(restored, { code: 0, stdout: 'other site: b;' });
+  for (const node of cluster.nodes) cluster.revive(node);
+  t.equal(await rolesAt(a), 'a master,b standby');
+
+  await cluster.kill(b);
+  t.match(await lockstep('restore', b.data, '--yes'), { code: 0, stdout: 'other site: a;' });
+  cluster.revive(b, alone(b));
+  await cluster.master(a);
+  await until('the addition', async () => (await at(b, 'members', 'add', addressOf(a), '--standby')).code === 0);
+  await until('the alarm', async () => (await cluster.alarms(b)).some(({ code }) => code === 'two-takeovers'));
+  await send(a, '/queue/q', 'real');
+  t.same([await bodies(a, '/queue/q'), await bodies(b, '/queue/q')], [['real'], []]);
+});
+
 t.test('a running broker gets what it has never had, or what a queue lacks now', async (t) => {
   const [cluster, node] = await startSingle(t);
   const [file, copy] = [join(cluster.directory, 'backup'), join(cluster.directory, 'copy')];

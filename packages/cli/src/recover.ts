@@ -27,6 +27,7 @@ import { systemPorts } from './offline/single-member-log.ts';
 import type { OfflinePorts } from './offline/single-member-log.ts';
 import { formatCount } from './offline/texts.ts';
 import { findFatalDamage, formatDamage, uncutText } from './offline/damage-advice.ts';
+import { describeOtherSite, findOtherSite } from './restore/other-site.ts';
 
 export interface RecoverFlags {
   readonly soleMember?: boolean;
@@ -102,15 +103,24 @@ export async function recoverDisk(directory: string, flags: RecoveryOptions, por
     const count = new Set(state.bodiless.map(({ position }) => position)).size;
     print(`  lacking: ${formatCount(count, 'message')}, whose records this node has not received or has lost`);
   }
+  const otherSite = otherSiteIn(survey);
+  if (flags.isRestore === true) for (const line of describeOtherSite(otherSite)) print(line);
   if (flags.yes !== true && flags.isRestore === true) return;
   if (flags.yes !== true) refuse('if the other members are permanently lost, copy the directory, then add `--yes`');
   if (damage !== undefined || survey.isUncut) await repairDisk(disk, data, ports.keep, ports, undefined, true);
   else await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, lossesOfCopy));
-  if (flags.isRestore === true) return admitConfiguredNodes({ disk, clock, log: silentLogger });
+  if (flags.isRestore === true) return admitConfiguredNodes({ disk, clock, log: silentLogger }, otherSite);
   const { clusterId } = (await readIdentity(disk))!;
   print(
     `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
   );
+}
+
+/** A node that is restored a second time may still await the other site, which its configuration does not name yet. */
+function otherSiteIn({ identity, configuration }: Survey): readonly string[] {
+  const { node, otherSite = [] } = identity!;
+  const named = configuration === null ? [] : findOtherSite(configuration.configuration, node);
+  return [...new Set([...otherSite, ...named])];
 }
 
 function findObstacle({ identity, damages, snapshot }: Survey): string | null {

@@ -56,6 +56,7 @@ const isSummary = withFields<LogSummary>({
   ancestors: arrayOf(isAncestor),
   fromEntry: orNull(isCount),
   voters: arrayOf(arrayOf(isText)),
+  standby: orAbsent(arrayOf(isText)),
   isIntact: isFlag,
   baseIndex: isCount,
   hasState: isFlag,
@@ -325,7 +326,7 @@ async function indexLines(lines: LineReader): Promise<FileIndex> {
 }
 
 /** A backup is a log without entries after its snapshot. */
-function summarizeBackup({ broker, clusterId, history, voters, atMs }: BackupSummary): LogSummary {
+function summarizeBackup({ broker, clusterId, history, voters, standby, atMs }: BackupSummary): LogSummary {
   const { last, starts } = history;
   const terms = starts.map(({ term, index }, i): TermRun => {
     const next = starts[i + 1] ?? { index: last.index + 1, previousTerm: last.term };
@@ -338,6 +339,7 @@ function summarizeBackup({ broker, clusterId, history, voters, atMs }: BackupSum
     ancestors: [],
     fromEntry: null,
     voters: [voters],
+    standby,
     isIntact: false,
     baseIndex: last.index,
     hasState: true,

@@ -17,6 +17,8 @@ export interface LogSummary {
   readonly fromEntry: number | null;
   /** A commit needs a majority of each of these groups. There are two groups during a change of the members. */
   readonly voters: readonly (readonly string[])[];
+  /** The standby members. Files before 0.11.0 lack this field. */
+  readonly standby?: readonly string[] | undefined;
   /** The node still has every entry that it has acknowledged. */
   readonly isIntact: boolean;
   /** The entries begin after this index. */
@@ -75,7 +77,7 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
   // the node's own cluster. Only the clusters before its own one in that list are its ancestors.
   const formers = takeover?.formers ?? [];
   const own = formers.findIndex((former) => former.clusterId === clusterId);
-  const { voters = members, votersOutgoing = [] } = configuration?.configuration ?? {};
+  const { voters = members, votersOutgoing = [], standby } = configuration?.configuration ?? {};
   const baseIndex = log.firstIndex - 1;
   const hasSnapshot = snapshot?.intact === true && !isOfWitness(survey);
   const finder = new RecordFinder(disk, survey);
@@ -91,6 +93,7 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
     fromEntry,
     successorId: aside?.successorId,
     voters: votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing],
+    standby,
     isIntact: hardState?.standing === 'voter' && damages.every(({ kind }) => kind === 'torn'),
     baseIndex,
     hasState: hasSnapshot || baseIndex === 0,

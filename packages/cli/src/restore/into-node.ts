@@ -37,6 +37,7 @@ import { withSources } from '../reconcile/reconcile.ts';
 import type { Source } from '../reconcile/reconcile.ts';
 import type { SavedLog } from '../reconcile/saved-log.ts';
 import { recoverDirectory } from '../recover.ts';
+import { describeOtherSite, findOtherSite } from './other-site.ts';
 import { loadRestoredState } from './restored-state.ts';
 import { withSetAside } from './sources.ts';
 import type { RestoreTarget, TargetFlags } from './target.ts';
@@ -166,7 +167,7 @@ async function follow(
     return print('nothing was changed: to go on, add `--yes`');
   }
   print(
-    `${directory} is restored: restore no other node; start this one, and the others of its \`cluster.members\` with empty directories: they join by themselves, as voters; add further nodes and standby members with \`lockstep members add\``,
+    `${directory} is restored: restore no other node; start this one, and the others of its \`cluster.members\` with empty directories: they join by themselves; add further nodes with \`lockstep members add\``,
   );
   print(
     'never start a former node with its data, or it may serve as a second broker: run `lockstep restore DATA --admin URL --yes` with its directory, move that away, and start the node with an empty one',
@@ -199,6 +200,7 @@ async function planInstall(
   await requireEmpty(directory);
   const members = [...new Set(head.voters.flat())];
   const owner = ownerOf(target, head.broker, members.length === 1 ? members[0] : undefined);
+  const otherSite = findOtherSite({ voters: head.voters[0] ?? [], standby: head.standby }, owner.node);
   const state = await loadRestoredState(log);
   const { index } = state;
   let revision = replica.settings.at(-1);
@@ -217,10 +219,11 @@ async function planInstall(
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the state of ${head.savedAtMs === undefined ? `node ${head.node}` : head.node}, up to entry ${index}`,
     ...describeRenaming(head.broker, owner),
     ...describeState(log, index),
+    ...describeOtherSite(otherSite),
     ...links.lines,
   ];
   const carryOut = (): Promise<void> =>
-    fillDirectory(directory, owner, async (disk) => {
+    fillDirectory(directory, owner, otherSite, async (disk) => {
       await state.install({ ...systemPorts(), disk }, owner);
       // A starting node reads `settings.json` to decide whether it may listen beyond loopback.
       if (revision !== undefined) await writeSettingsFile(disk, revision);
@@ -332,7 +335,7 @@ async function planImport(
     ...links.lines,
   ];
   const carryOut = (): Promise<void> =>
-    fillDirectory(directory, owner, (disk) =>
+    fillDirectory(directory, owner, [], (disk) =>
       restoreExport(
         disk,
         owner,
@@ -390,7 +393,12 @@ async function isEmpty(directory: string): Promise<boolean> {
 }
 
 /** No node starts from the directory until `write` has finished. After a crash, the next restore begins anew. */
-async function fillDirectory(directory: string, owner: DataOwner, write: (disk: Disk) => Promise<void>): Promise<void> {
+async function fillDirectory(
+  directory: string,
+  owner: DataOwner,
+  otherSite: readonly string[],
+  write: (disk: Disk) => Promise<void>,
+): Promise<void> {
   const fill = async (disk: Disk): Promise<void> => {
     if (!(await isEmpty(directory))) throw refusal(`a node has used ${directory} meanwhile`);
     writeFileSync(join(directory, restorePath), '', { flush: true });
@@ -398,7 +406,7 @@ async function fillDirectory(directory: string, owner: DataOwner, write: (disk: 
     for (const name of readdirSync(directory))
       if (nodeFiles.test(name)) rmSync(join(directory, name), { recursive: true });
     await write(disk);
-    await admitConfiguredNodes({ ...systemPorts(), disk, log: silentLogger });
+    await admitConfiguredNodes({ ...systemPorts(), disk, log: silentLogger }, otherSite);
     await disk.remove(restorePath);
     await disk.syncDirectory('.');
   };

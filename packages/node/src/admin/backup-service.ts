@@ -173,12 +173,13 @@ async function* backupCopy(
   try {
     const [copy, live] = [new Replica(), new LiveSet()];
     const { clusterId, raft } = records.status;
-    const { voters } = raft!.configuration.configuration;
+    const { voters, standby } = raft!.configuration.configuration;
     const summary = {
       broker: id,
       clusterId: clusterId!,
       history: records.appliedHistory,
       voters,
+      standby,
       atMs: Math.floor(clock.wallMs()),
     };
     const savesState = hasState && queue === undefined;

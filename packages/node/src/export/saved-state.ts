@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 
 import type { ImportedMessage } from '@lockstep/core';
-import { arrayOf, isCount, isText, withFields } from '@lockstep/kernel';
+import { arrayOf, isCount, isText, orAbsent, withFields } from '@lockstep/kernel';
 import type { JsonCheck, LogPosition } from '@lockstep/kernel';
 import { isHistory, termOfPayload } from '@lockstep/raft-log';
 import type { History, LiveSet } from '@lockstep/raft-log';
@@ -25,6 +25,8 @@ export interface BackupSummary {
   /** Ends with the last entry that the state includes. */
   readonly history: History;
   readonly voters: readonly string[];
+  /** Backups before 0.11.0 lack this field. */
+  readonly standby?: readonly string[] | undefined;
   readonly atMs: number;
 }
 
@@ -33,6 +35,7 @@ export const isBackupSummary: JsonCheck<BackupSummary> = withFields<BackupSummar
   clusterId: isText,
   history: isHistory,
   voters: arrayOf(isText),
+  standby: orAbsent(arrayOf(isText)),
   atMs: isCount,
 });
 

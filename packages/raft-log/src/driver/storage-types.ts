@@ -34,6 +34,8 @@ export interface Identity extends TakeoverIdentity {
    * Set after a restore, until all configured nodes have joined: the nodes that have been members since the restore.
    */
   readonly admitted?: readonly NodeId[];
+  /** Set with `admitted`: the nodes of the lost broker's other site, which join as standby members. */
+  readonly otherSite?: readonly string[];
   readonly restore?: Exclude<RestorePhase, 'none'>;
   /** The other restored node that serves instead of this one, so that this node stays closed (`RestoreGate`). */
   readonly closedBy?: NodeId;

@@ -52,9 +52,12 @@ export async function installState(
   await takeOver(ports, machine);
 }
 
-/** Lets the only member add the nodes of its configuration when they connect: see `RestoreGate` and `RestoredMembers`. */
-export function admitConfiguredNodes(ports: ClosedLogPorts): Promise<void> {
+/**
+ * Lets the only member add the nodes of its configuration when they connect: see `RestoreGate` and `RestoredMembers`.
+ * Those in `otherSite` become standby members.
+ */
+export function admitConfiguredNodes(ports: ClosedLogPorts, otherSite: readonly string[] = []): Promise<void> {
   return withStorage(ports, (storage) =>
-    storage.changeIdentity((identity) => ({ ...identity, admitted: [], restore: 'waiting' })),
+    storage.changeIdentity((identity) => ({ ...identity, admitted: [], otherSite, restore: 'waiting' })),
   );
 }

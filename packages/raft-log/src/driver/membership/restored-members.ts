@@ -2,6 +2,7 @@ import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 
 import type { DriverContext } from '../context.ts';
+import type { Identity } from '../storage-types.ts';
 import type { OperatorRequests } from './operator-requests.ts';
 
 /**
@@ -30,13 +31,14 @@ export class RestoredMembers {
 
   /** Adds an awaited node, unless that is not possible at the moment. */
   add(id: NodeId, witness: boolean): void {
-    const { options, members, log } = this.#context;
+    const { storage, options, members, log } = this.#context;
     // The addition waits until this node's own address is in the log, because the new member takes the address from
     // there.
     if (this.#isAdding || members.configuration?.addresses[options.node] === undefined) return;
     const configured = options.members.find((one) => one.id === id)!;
     this.#isAdding = true;
-    const added = { id, role: 'voter', witness, address: formatAddress(configured.address) } as const;
+    const role = storage.identity!.otherSite?.includes(id) === true ? 'standby' : 'voter';
+    const added = { id, role, witness, address: formatAddress(configured.address) } as const;
     void this.#requests.change({ add: [added] }).then(({ done }) => {
       this.#isAdding = false;
       if (done) log.info(`node ${id} has an empty disk, and is added to the restored broker`);
@@ -57,7 +59,11 @@ export class RestoredMembers {
     const isComplete = options.members.every(({ id }) => admitted.includes(id));
     this.#isWriting = true;
     storage
-      .changeIdentity(({ admitted: _before, ...identity }) => (isComplete ? identity : { ...identity, admitted }))
+      .changeIdentity((identity) => (isComplete ? withoutAdmission(identity) : { ...identity, admitted }))
       .then(() => void (this.#isWriting = false), fail);
   }
+}
+
+function withoutAdmission({ admitted: _admitted, otherSite: _otherSite, ...identity }: Identity): Identity {
+  return identity;
 }
