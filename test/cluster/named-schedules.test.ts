@@ -6,18 +6,24 @@ import type { ScheduleView } from '@lockstep/node';
 import t from 'tap';
 
 import { lockstep } from '../harness/commands.ts';
-import { ProcessCluster, until } from '../harness/index.ts';
+import { frameBytes, ProcessCluster, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
 import { connectToHost, get, hostSettings, startWithHosts } from './virtual-host-support.ts';
 
 t.setTimeout(0);
 
+const scheduler = '/topic/ActiveMQ.Scheduler.Management';
 const { password } = hostSettings.users[0] as { readonly password: string };
 const cluster = await startWithHosts(3, {
   users: [...hostSettings.users, ...['app', 'web'].map((name) => ({ name, password, groups: [name] }))],
   destinations: [{ match: '/queue/reports', maxMessages: 1, whenFull: 'wait' }],
   restricted: { groups: ['web'] },
-  permissions: [{ host: '/', match: '/queue/reports', write: ['app', 'web'] }, ...hostSettings.permissions],
+  permissions: [
+    { host: '/', match: '/queue/reports', write: ['app', 'web'] },
+    { host: '/', match: '/queue/app.>', read: ['app'], write: ['app', 'default'] },
+    { host: '/', match: scheduler, write: ['app', 'default'] },
+    ...hostSettings.permissions,
+  ],
 });
 t.teardown(() => cluster.stop(!t.passing()));
 const master = await cluster.settled();
@@ -48,6 +54,46 @@ function listed(node: ProcessNode, count: number, host = '/'): Promise<readonly 
     return jobs?.length === count && jobs.every(({ nextMs }) => nextMs !== null) && jobs;
   });
 }
+
+t.test("the scheduler's commands delete only the schedules of the user's destinations", async (t) => {
+  const removeAll = { AMQ_SCHEDULER_ACTION: 'REMOVEALL' };
+  const destinations = async (count: number): Promise<string> =>
+    (await listed(slave, count))
+      .map(({ destination }) => destination)
+      .toSorted()
+      .join(' ');
+  await send('dee', '/', '/topic/rates', leapDay);
+  await send('dee', '/', '/queue/app.a,/queue/bank', { AMQ_SCHEDULED_CRON: '0 9 29 2 *' });
+  const foreign = '/queue/app.a,/queue/bank /topic/rates';
+  const [job] = await listed(slave, 2);
+  const refusal = await send('app', '/', scheduler, { AMQ_SCHEDULER_ACTION: 'REMOVE', scheduledJobId: job!.id });
+  t.match(refusal, /deleting schedule \d+ needs `write` for its destination$/);
+
+  // The schedule behind the command equals one that the command deletes, and must stay.
+  const app = await connectToHost(slave, 'app', '/');
+  for (let i = 0; i < 300; i++) app.raw.say(frameBytes('SEND', { destination: `/queue/app.${i}`, ...leapDay }));
+  app.raw.say(frameBytes('SEND', { destination: scheduler, ...removeAll }));
+  t.equal(await app.send('/queue/app.0', '', leapDay), 'RECEIPT');
+  t.equal(await destinations(3), `/queue/app.0 ${foreign}`);
+  await cluster.logged(slave, /"action":"remove-jobs","user":"app"/);
+
+  await app.send('/queue/app.0', 'a copy of this is a command', { ...removeAll, AMQ_SCHEDULED_DELAY: 3_600_000 });
+  const browse = { AMQ_SCHEDULER_ACTION: 'BROWSE', 'reply-to': scheduler };
+  t.match(await app.send(scheduler, '', browse), /scheduler's topic as reply-to/);
+  const inTransaction = await connectToHost(slave, 'app', '/');
+  await inTransaction.confirm('BEGIN', { transaction: 't' });
+  t.match(await inTransaction.send(scheduler, '', { ...removeAll, transaction: 't' }), /transaction/);
+  t.match(await send('app', '/', scheduler, { ...removeAll, AMQ_SCHEDULED_DELAY: '1' }), /AMQ_SCHEDULED_DELAY/);
+  t.match(await send('app', '/', `${scheduler},/queue/app.0`, removeAll), /several destinations/);
+  t.equal(await send('app', '/', scheduler, removeAll), 'RECEIPT');
+  t.equal(await destinations(2), foreign);
+
+  t.equal(await send('ann', 'shop', scheduler, removeAll), 'RECEIPT');
+  await cluster.logged(slave, /"action":"remove-jobs","user":"ann".*"host":"shop"/);
+  t.equal(await destinations(2), foreign);
+  await send('dee', '/', scheduler, removeAll);
+  await listed(slave, 0);
+});
 
 t.test('a name belongs to its destination and host, needs only `write`, and waits for no full queue', async (t) => {
   await send('app', '/', '/queue/reports', {});

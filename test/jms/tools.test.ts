@@ -80,6 +80,17 @@ t.test('a user manages only its own destinations', async (t) => {
     t.strictSame(await textsOf(browseJobs(bank)), ['of the bank', 'rates']);
   });
 
+  await t.test('a schedule needs write for its destination', async (t) => {
+    // Schedules come before delayed messages.
+    const [rates] = await browseJobs(bank);
+    const id = { scheduledJobId: await rates!.getStringProperty('scheduledJobId') };
+    t.match(await outcomeOfCall(commandScheduler(shop, 'REMOVE', id)), /^JMSSecurityException: .*deleting schedule/);
+    await commandScheduler(shop, 'REMOVEALL');
+    t.strictSame(await textsOf(browseJobs(bank)), ['of the bank', 'rates']);
+    await commandScheduler(bank, 'REMOVE', id);
+    t.strictSame(await textsOf(browseJobs(bank)), ['of the bank']);
+  });
+
   await t.test('a BROWSE of more jobs than one batch', async (t) => {
     const batch = await shop.client.session('transacted');
     const message = await batch.send('shop.many', 'text', later);

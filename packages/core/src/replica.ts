@@ -357,12 +357,15 @@ export class Replica {
     return this.#state.messages.scheduleNames.get(scheduleKeyOf(destination, name))?.digest ?? null;
   }
 
-  /** The schedules (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeSchedules` deletes them. */
-  listSchedules(host?: string): readonly StoredSchedule[] {
+  /**
+   * The schedules (`AMQ_SCHEDULED_…`) of one virtual host, or of all; with `only`, just the one at that position.
+   * `QueueAdmin.removeSchedules` deletes them.
+   */
+  listSchedules(host?: string, only?: number): readonly StoredSchedule[] {
     const schedules: StoredSchedule[] = [];
     for (const { name, list } of this.#state.messages.directory.scheduleQueues) {
       if (host !== undefined && hostOf(name) !== host) continue;
-      for (let from = 0; list.findFrom(from); from = list.position + 1)
+      for (let from = only ?? 0; list.findFrom(from) && list.position <= (only ?? Infinity); from = list.position + 1)
         schedules.push({ position: list.position, size: list.size, nextMs: list.notBeforeMs });
     }
     return schedules;

@@ -23,6 +23,10 @@ export const featureLevels = {
   refusalCauses: 11,
   /** The master can remove the schedules that are due in a period. */
   removalPeriods: 11,
+  /** One command for the master can name many schedules to remove. */
+  removalLists: 11,
+  /** The log can move the expiry of stored messages to an earlier time. */
+  shortenedExpiries: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

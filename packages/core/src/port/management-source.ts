@@ -15,6 +15,8 @@ export interface ScheduleSearch {
   /** Null: any time. */
   readonly period: DuePeriod | null;
   readonly isVisible: (destination: string) => boolean;
+  /** No delayed messages, but all schedules or the one at this position. */
+  readonly only?: 'schedules' | number;
 }
 
 /** A part of the difference between two readings of the names. */
@@ -29,8 +31,9 @@ export interface ManagementFailure {
   readonly reason: string;
 }
 
-/** A client's request to delete a queue or topic. The audit trail records it, like that of an operator. */
+/** A client's request to delete a queue or topic, or all jobs. The audit trail records it, like that of an operator. */
 export interface DeletionRequest {
+  /** For the jobs of a virtual host: the topic of its scheduler. */
   readonly destination: string;
   readonly session: SessionId;
   readonly user: string | null;
@@ -38,7 +41,7 @@ export interface DeletionRequest {
 
 /** What the audit trail records of a client's `DeletionRequest`. */
 export interface DeletionEvent {
-  readonly action: 'delete';
+  readonly action: 'delete' | 'remove-jobs';
   readonly user: string | null;
   readonly address: string | null;
   readonly subject: string;
@@ -61,4 +64,6 @@ export interface ManagementSource {
   deleteDestination(request: DeletionRequest): Promise<ManagementFailure | null>;
   /** Records a request for which the user lacks the permission. */
   noteDeniedDeletion(request: DeletionRequest, reason: string): void;
+  /** Records the scheduler's command `REMOVEALL`. */
+  noteJobRemoval(request: DeletionRequest): void;
 }

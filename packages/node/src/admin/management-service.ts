@@ -130,6 +130,10 @@ export class ManagementService implements ManagementSource {
     this.#ports.audit({ ...this.#describe(request), result: 'refused', reason });
   }
 
+  noteJobRemoval(request: DeletionRequest): void {
+    this.#ports.audit({ ...this.#describe(request), action: 'remove-jobs', result: 'done' });
+  }
+
   #describe({ destination, session, user }: DeletionRequest): Omit<DeletionEvent, 'result'> {
     const host = hostOf(destination);
     const address = this.#ports.addressOf(session);
@@ -170,11 +174,12 @@ export class ManagementService implements ManagementSource {
   }
 
   /** Null is a step that has found nothing. */
-  *#eachWaiting({ host, period, isVisible }: ScheduleSearch): Generator<WaitingMessage | null, void> {
+  *#eachWaiting({ host, period, isVisible, only }: ScheduleSearch): Generator<WaitingMessage | null, void> {
     const { replica, status } = this.#ports.broker;
-    for (const { position, size, nextMs } of replica.listSchedules(host))
+    const schedules = replica.listSchedules(host, only === 'schedules' ? undefined : only);
+    for (const { position, size, nextMs } of schedules)
       yield period === null || isWithin(period, nextMs) ? { queue: scheduleQueue, position, size } : null;
-    yield* status.eachDelayed(period, (queue) => hostOf(queue) === host && isVisible(queue));
+    if (only === undefined) yield* status.eachDelayed(period, (queue) => hostOf(queue) === host && isVisible(queue));
   }
 
   /** Only its record names the destination of a schedule. A message that has left meanwhile is skipped. */

@@ -95,9 +95,14 @@ export class Session {
     return handler?.destinationsOf(frame).map(this.context.broker.toCanonical) ?? [];
   }
 
-  /** Whether the frame's destinations depend on an earlier request, whose result this node does not know yet. */
+  /**
+   * Whether the frame must wait for an earlier request: its destinations depend on the result, or the request could
+   * delete its messages.
+   */
   mustWait(frame: Frame): boolean {
-    return this.context.unanswered.isRerouting && dependsOnRouting(frame);
+    const { unanswered, usedRequests } = this.context;
+    if (usedRequests?.holdsSends === true) return frame.command === 'SEND' || frame.command === 'COMMIT';
+    return unanswered.isRerouting && dependsOnRouting(frame);
   }
 
   /**

@@ -36,8 +36,10 @@ export function planReplies(replyTo: string): Plan {
 export class ServiceRequests {
   readonly #context: RequestContext;
   readonly #waiting = new Fifo<{ readonly token: number; readonly task: Task }>();
-  /** The last reply that the running task has sent, and the function that lets the task go on. */
+  /** The last message that the running task has sent, and the function that lets the task go on. */
   #sending: { readonly token: number; readonly resume: () => void } | null = null;
+  /** The token of the last request of `addBeforeSends`; 0: there was none. */
+  #beforeSends = 0;
   #isStopped = false;
 
   constructor(context: RequestContext) {
@@ -49,14 +51,30 @@ export class ServiceRequests {
     return this.#isStopped;
   }
 
+  /** Whether the session's next messages must wait for a request of `addBeforeSends`. */
+  get holdsSends(): boolean {
+    return this.#context.unanswered.isUnanswered(this.#beforeSends);
+  }
+
   /** The frame's RECEIPT or ERROR follows when the task is done. `bytes`: what the task keeps of the frame. */
   add(frame: Frame, destination: string, bytes: number, task: Task): null {
+    this.#enqueue(frame, destination, bytes, task);
+    return null;
+  }
+
+  /** Like `add`, for a task that must not find the messages that the client sends after this frame. */
+  addBeforeSends(frame: Frame, destination: string, task: Task): null {
+    this.#beforeSends = this.#enqueue(frame, destination, 0, task);
+    return null;
+  }
+
+  #enqueue(frame: Frame, destination: string, bytes: number, task: Task): number {
     const context = this.#context;
     context.expedite();
     const token = context.unanswered.add(frame.command, destination, frame.header('receipt'), bytes);
     this.#waiting.push({ token, task });
     this.proceed();
-    return null;
+    return token;
   }
 
   /** Must be called whenever a request of the session has been answered. */
@@ -69,13 +87,20 @@ export class ServiceRequests {
     void next.task().then((failure) => (this.#isStopped ? undefined : events.onCompleted?.(next.token, failure)));
   }
 
-  /** Sends the replies as messages of the session. Resolves when the broker has answered the last one. */
   sendReplies(destination: string, messages: readonly NewMessage[]): Promise<void> {
+    return this.send(destination, messages, 'SEND: reply-to');
+  }
+
+  /**
+   * Sends messages of the session. Resolves when the broker has answered the last one. `command` begins the text of a
+   * refusal.
+   */
+  send(destination: string, messages: readonly NewMessage[], command: string): Promise<void> {
     const { id: session, broker, unanswered } = this.#context;
     if (this.#isStopped || messages.length === 0) return Promise.resolve();
     let token = 0;
     for (const message of messages) {
-      token = unanswered.add('SEND: reply-to', destination, undefined, message.body.length);
+      token = unanswered.add(command, destination, undefined, message.body.length);
       broker.submit({ type: 'send', session, token, destination, message });
     }
     return new Promise((resume) => (this.#sending = { token, resume }));

@@ -6,7 +6,7 @@ import { versionOf } from '../../codec/envelope.ts';
 import { escapeText } from '../../codec/index.ts';
 import { readHeader, readHeaders } from '../../headers/header-rule.ts';
 import { scheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
-import { FrameError } from '../frame-error.ts';
+import { FrameError, unsupportedFeature } from '../frame-error.ts';
 import { planReplies } from '../monitoring/service-requests.ts';
 import { formatJobId, periodOf } from './schedule-command.ts';
 import type { Frame } from '../../codec/index.ts';
@@ -38,6 +38,9 @@ export function browseJobs(
   const { broker, requests } = context;
   const asked = readHeaders(frame, scheduleCommandHeaders);
   if (asked instanceof FrameError) return asked;
+  // A copy keeps its sender's headers, so the master would obey it as a command, without any check of permissions.
+  if (splitComposite(replyTo).includes(scheduleCommandTopic))
+    return unsupportedFeature('SEND', "the scheduler's topic as reply-to", 'Name a temporary queue.');
   const refusal = context.check('SEND', [
     { action: 'write', destination: scheduleCommandTopic },
     ...planReplies(replyTo),

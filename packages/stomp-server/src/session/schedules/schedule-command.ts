@@ -8,8 +8,8 @@ import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { scheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
 import { belowFeatureLevel, FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
-import { versionOf } from '../../codec/envelope.ts';
-import type { DelaySelection, DuePeriod, NewMessage, ScheduleSelection } from '@lockstep/core';
+import { envelopeOfVersion, versionOf } from '../../codec/envelope.ts';
+import type { DelaySelection, DuePeriod, NewMessage, Plan, ScheduleSelection } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
 import type { ScheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
 import type { SessionContext } from '../session-context.ts';
@@ -51,7 +51,19 @@ export function schedulesDeletedBy(message: NewMessage): ScheduleSelection | nul
   const command = readStoredCommand(message);
   if (command.action === 'REMOVEALL') return periodOf(command) ?? 'all';
   if (command.action !== 'REMOVE') return null;
-  return /^\d{1,15}$/.test(command.scheduleId ?? '') ? [Number(command.scheduleId)] : [];
+  const ids = command.scheduleId?.split(',') ?? [];
+  return ids.every((id) => /^\d{1,15}$/.test(id)) ? ids.map(Number) : [];
+}
+
+/** Returns a command that deletes the schedules at these positions. More than one needs the feature `removalLists`. */
+export function commandToDelete(positions: readonly number[]): NewMessage {
+  const headerBlock = Buffer.from(`${ACTION}:REMOVE\nscheduledJobId:${positions.join(',')}\n`);
+  return { envelope: envelopeOfVersion('1.2', false), headerBlock, body: new Uint8Array(0), attributes: null };
+}
+
+/** The check for deleting a job of that destination: it needs `write` or `admin`, like a move to that destination. */
+export function planJobRemoval(destination: string): Plan {
+  return [{ action: 'moveTo', destination, createsNothing: true }];
 }
 
 /** The delayed messages that the message deletes; null: none. */
@@ -84,5 +96,5 @@ export function refuseScheduleCommand(frame: Frame, destination: string, context
   if (action === 'REMOVEALL' && startMs !== null && !context.broker.hasFeature('removalPeriods'))
     return belowFeatureLevel('SEND', `REMOVEALL for a period needs feature level ${featureLevels.removalPeriods}`);
   const delayed = action === 'REMOVE' ? parseDelayedId(scheduleId?.trim() ?? null) : null;
-  return delayed && context.check('SEND', [{ action: 'write', destination: delayed.queue, createsNothing: true }]);
+  return delayed && context.check('SEND', planJobRemoval(delayed.queue));
 }

@@ -1,5 +1,5 @@
 import { splitComposite } from '@lockstep/core';
-import { chosenNameOf, isChosenName, isNamedQueue, isOwnTemporary, scheduleCommandTopic } from '@lockstep/kernel';
+import { chosenNameOf, isChosenName, isNamedQueue, isOwnTemporary } from '@lockstep/kernel';
 
 import { stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
 import { refuseKeyHeaders, refuseSendHeaders } from '../../headers/check-headers.ts';
@@ -8,7 +8,8 @@ import { readHeader } from '../../headers/header-rule.ts';
 import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
 import { envelopeOfSend } from '../../codec/envelope.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
-import { delaysCancelledBy, refuseScheduleCommand } from '../schedules/schedule-command.ts';
+import { removeJobs } from '../schedules/job-removal.ts';
+import { refuseScheduleCommand, schedulesDeletedBy } from '../schedules/schedule-command.ts';
 import { completeNamedSchedule } from '../schedules/named-schedule.ts';
 import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
@@ -27,7 +28,7 @@ import { planDeclarations, planSend } from './send-plan.ts';
 import { resolveSendDestinations, SendTarget } from './send-target.ts';
 import { forgedSender, withJmsUserId, withOriginalSender, withSender } from './sender.ts';
 
-import type { DelaySelection, MessageAttributes, NewMessage, SendPlan, StreamLimits } from '@lockstep/core';
+import type { MessageAttributes, NewMessage, SendPlan, StreamLimits } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
 import type { SessionContext } from '../session-context.ts';
@@ -263,10 +264,10 @@ export class SendHandler {
       // The broker sees the message only with the COMMIT, so this receipt promises no storage.
       return this.#context.writeReceipt(frame);
     }
-    const receipt = frame.header('receipt');
-    const cancelled = target.isScheduleCommand ? delaysCancelledBy(message) : null;
-    if (cancelled !== null) return this.#removeJobs(message, cancelled, receipt, bytes);
+    const schedules = target.isScheduleCommand ? schedulesDeletedBy(message) : null;
+    if (schedules !== null) return removeJobs(frame, message, schedules, this.#context);
 
+    const receipt = frame.header('receipt');
     const { id: session, broker, unanswered } = this.#context;
     const { destination } = target.plan;
     const stream = declared && this.#submitExpiries(declared, false);
@@ -328,27 +329,5 @@ export class SendHandler {
     const { broker, unanswered } = this.#context;
     if (splitComposite(destination).some((one) => isNamedQueue(one) && !broker.isStream(one)))
       unanswered.markRerouting();
-  }
-
-  /** The master deletes the schedules, and this node the delayed messages in the queues to which the client may write. */
-  #removeJobs(message: NewMessage, only: DelaySelection, receipt: string | undefined, bytes: number): null {
-    const { id: session, broker, unanswered } = this.#context;
-    const destination = scheduleCommandTopic;
-    broker.submit({
-      type: 'send',
-      session,
-      token: unanswered.add('SEND', destination, undefined, bytes),
-      destination,
-      message,
-    });
-    const token = unanswered.add('SEND', destination, receipt, 0);
-    broker.submit({
-      type: 'cancelDelayed',
-      session,
-      token,
-      only,
-      mayWrite: (queue) => this.#context.permits('write', queue),
-    });
-    return null;
   }
 }
