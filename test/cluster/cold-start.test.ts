@@ -37,3 +37,37 @@ t.test('after a power failure, a master whose clock is two hours ahead lets noth
   await until('both messages', () => consumer.raw.count('MESSAGE') === 2);
   consumer.raw.drop();
 });
+
+t.test('a time to live does not grow when a restart sets the time back', async (t) => {
+  const config = JSON.stringify({ destinations: [{ match: '/queue/policy', timeToLive: '10m' }] });
+  const launch = { nodeOptions: ['--import', clockAhead] };
+  const cluster = await ProcessCluster.start({ nodes: 1, config, launch, age: null });
+  t.teardown(() => cluster.stop(!t.passing()));
+  const [node] = cluster.nodes as [ProcessNode];
+  const expires = Date.now() + 86_400_000;
+  const producer = await ReceiptClient.accepted(node.stompPort);
+  await producer.send('/queue/jobs', 'expires', { expires });
+  await producer.send('/queue/jobs', 'ttl', { ttl: 600_000 });
+  await producer.send('/queue/jobs', 'expiration', { expiration: 600_000 });
+  await producer.send('/queue/policy', 'policy');
+  await producer.leave();
+  await cluster.kill(node);
+  node.launch = {};
+  cluster.revive(node);
+  await cluster.master();
+
+  const expiryOf = async (queue: string, body: string): Promise<number> => {
+    const browser = await ReceiptClient.accepted(node.stompPort);
+    await browser.subscribe(queue, { browser: 'true' });
+    const { headers } = await browser.message(body);
+    browser.raw.drop();
+    return Number(headers['expires']);
+  };
+  for (const body of ['ttl', 'expiration', 'policy']) {
+    const queue = body === 'policy' ? '/queue/policy' : '/queue/jobs';
+    await until(`the correction of ${body}`, async () => (await expiryOf(queue, body)) < Date.now() + 660_000);
+  }
+  t.equal(await expiryOf('/queue/jobs', 'expires'), expires, "the sender's own time stays");
+  const backup = await (await cluster.ask(node, '/api/v1/backup')).text();
+  t.match(backup, `"expiresAtMs":${await expiryOf('/queue/jobs', 'ttl')}`, 'an import gets the corrected time');
+});

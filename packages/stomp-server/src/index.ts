@@ -25,6 +25,7 @@ export { isSubscribableName } from './session/names/destination.ts';
 export { messageHeaders } from './session/deliveries/message-frame.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/links/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/links/relayed-message.ts';
+export { storedTimeToLiveOf } from './session/send/attributes.ts';
 export { schedulesDeletedBy } from './session/schedules/schedule-command.ts';
 export { isSentToDeclaredQueue } from './codec/envelope.ts';
 export { messageFilter, MessageProperties } from './session/deliveries/message-properties.ts';

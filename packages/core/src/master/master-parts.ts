@@ -40,6 +40,7 @@ import { ScheduleCorrection } from './schedules/schedule-correction.ts';
 import { Schedules } from './schedules/schedules.ts';
 import { StreamDeclarations } from './streams/stream-declarations.ts';
 import { StreamTrimmer } from './streams/stream-trimmer.ts';
+import { ExpiryCorrection } from './time/expiry-correction.ts';
 import { Timekeeping } from './time/timekeeping.ts';
 import { Advisories } from './topics/advisories.ts';
 import { TopicCollectors } from './topics/topic-collectors.ts';
@@ -73,6 +74,7 @@ interface NamedParts extends MasterContext {
   readonly aliases: AliasForwarder;
   readonly schedules: Schedules;
   readonly scheduleCorrection: ScheduleCorrection;
+  readonly expiryCorrection: ExpiryCorrection;
   readonly timekeeping: Timekeeping;
   readonly links: LocalBrokerHolder;
 }
@@ -126,6 +128,7 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
     parts.grants,
     // These have no `flush`. They handle events, and most of them work in `dispatchMessages`.
     parts.scheduleCorrection,
+    parts.expiryCorrection,
     parts.dispatcher,
     parts.links,
     parts.overflow,
@@ -221,8 +224,11 @@ function createContext(
 }
 
 function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
-  const scheduleCorrection = new ScheduleCorrection(context);
-  const timekeeping = new Timekeeping(context, scheduleCorrection, gap);
+  const corrections = {
+    scheduleCorrection: new ScheduleCorrection(context),
+    expiryCorrection: new ExpiryCorrection(context),
+  };
+  const timekeeping = new Timekeeping(context, corrections, gap);
   const sendLimits = new SendLimits(context);
   const receiver = new TopicReceiver(context);
   const declared = new DeclaredQueues(context);
@@ -252,7 +258,7 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
     overflow: new QueueOverflow(context),
     aliases: new AliasForwarder(context, queueAdmin, (queue) => links.current?.binder.isWanted(queue) === true),
     schedules: new Schedules(context),
-    scheduleCorrection,
+    ...corrections,
     timekeeping,
     links,
   };

@@ -83,6 +83,8 @@ export interface BrokerOptions {
   readonly filterOf: (selector: string) => MessageFilter;
   /** The schedules that a message to `scheduleCommandTopic` deletes; null: it is an ordinary message. */
   readonly schedulesEndedBy: (message: NewMessage) => ScheduleSelection | null;
+  /** The lifetime that the sender of a stored message has asked for, in milliseconds; 0: none. */
+  readonly timeToLiveOf: (message: Pick<NewMessage, 'envelope' | 'headerBlock'>) => number;
   /** A queue has destroyed its first message for that reason. Not called while the node replays its log. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;
   /** Builds the message for an advisory. */
@@ -177,6 +179,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
   schedulesEndedBy: () => null,
+  timeToLiveOf: () => 0,
   onFirstDestroyed: () => {},
   advisoryOf: (advisory) => ({
     envelope: 0,

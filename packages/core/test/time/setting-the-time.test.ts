@@ -1,6 +1,6 @@
 import t from 'tap';
 import { defaultBrokerOptions, endlessRepeat } from '../../src/index.ts';
-import type { MessageSchedule, Request } from '../../src/index.ts';
+import type { DestinationPolicy, MessageSchedule, Request } from '../../src/index.ts';
 import type { BrokerTime } from '../../src/time/broker-time.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
 import { Cluster } from '../support/features/cluster.ts';
@@ -61,6 +61,53 @@ t.test('delayed messages keep their remaining delays when the time is set back',
     t.match(redelivered, how === 'set' ? [/^d.1 a again/, /^d.1 transient again/] : [/^d.1 a again/]);
     t.match(deliveries(bench.pass(3000)), [/^d.1 later/]);
   }
+});
+
+t.test('messages keep their remaining lifetimes when the time is set back', async (t) => {
+  const policyOf = (name: string): DestinationPolicy => ({
+    ...defaultBrokerOptions.policyOf(name),
+    ...(name === '/queue/policy' && { timeToLive: 7000 }),
+  });
+  for (const how of ['set', 'restart'] as const) {
+    const clocks = new ClockBench(30 * day, { policyOf, timeToLiveOf: () => 10_000 });
+    const { bench } = clocks;
+    const depths = (): number[] => [q, '/queue/policy'].map((name) => bench.broker.status.describeQueue(name).depth);
+    bench.do(...Array.from({ length: 600 }, (_, i) => send('p', q, 'm', { ttlMs: 10_000, priority: i % 2 })));
+    bench.do(
+      send('p', q, 'delayed', { ttlMs: 10_000, ...schedule({ delayMs: 5000 }) }),
+      send('p', '/queue/policy', 'm'),
+    );
+    clocks.offMs = 0;
+    if (how === 'restart') clocks.restart();
+    else t.ok(bench.broker.setTime());
+    const seen = [6900, 1200, 1800, 1200, 3800, 1200].map((ms) => {
+      for (let passedMs = 0; passedMs < ms; passedMs += 100) bench.pass(100);
+      return depths().join();
+    });
+    t.same(seen, ['601,1', '601,0', '601,0', '1,0', '1,0', '0,0'], how);
+  }
+});
+
+t.test('setting the time back moves no expiry that may be right', async (t) => {
+  const clocks = new ClockBench(0, { timeToLiveOf: () => 3 * hour });
+  const { bench } = clocks;
+  const expiries = (): number[] =>
+    Array.from(bench.broker.replica.messages(), ({ position }) => {
+      const { list } = bench.broker.replica.state.queues.get(q)!;
+      return list.find(position) ? list.expiresAtMs : NaN;
+    });
+  bench.do(send('p', q, 'sent before the clock went wrong', { ttlMs: 3 * hour }));
+  clocks.offMs = hour;
+  clocks.restart();
+  bench.do(send('p', q, "by the sender's clock", { expiresAtMs: bench.broker.time.now() + 2 * hour }));
+  bench.do(send('p', q, 'by the wrong clock', { ttlMs: 3 * hour }));
+  const [old, senders, wrong] = expiries() as [number, number, number];
+  clocks.offMs = 0;
+  t.ok(bench.broker.setTime());
+  bench.do(send('p', q, 'by the new time', { ttlMs: 3 * hour }));
+  const fresh = expiries()[3];
+  for (let i = 0; i < 30; i++) bench.pass(100);
+  t.same(expiries(), [old, senders, wrong - hour, fresh]);
 });
 
 t.test('the correction of a delay counts no delivery', async (t) => {

@@ -1,7 +1,13 @@
 import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
 import type { BrokerOptions, SettingsRevision, SpoolPort, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
-import { advisoryMessage, isSentToDeclaredQueue, schedulesDeletedBy, messageFilter } from '@lockstep/stomp-server';
+import {
+  advisoryMessage,
+  isSentToDeclaredQueue,
+  schedulesDeletedBy,
+  messageFilter,
+  storedTimeToLiveOf,
+} from '@lockstep/stomp-server';
 
 import { storeWarningShare } from '../alarms/limit-alarms.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';
@@ -72,6 +78,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     syncsEveryWrite: options.journal.fsync === 'always',
     filterOf: messageFilter,
     schedulesEndedBy: schedulesDeletedBy,
+    timeToLiveOf: storedTimeToLiveOf,
     onFirstDestroyed: createDestructionLog(clock, options.log),
     advisoryOf: (advisory) => advisoryMessage(advisory, options.broker),
     records: {

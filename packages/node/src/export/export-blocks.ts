@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { inspectCommand, joinComposite, readMessage, splitComposite } from '@lockstep/core';
-import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
+import type { ImportedMessage, LiveMessage, MessageAttributes, Replica } from '@lockstep/core';
 import { bareName, isScheduleQueue, isTemporary, isTopicBacklog, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
@@ -166,13 +166,23 @@ function originalTopicOf(live: LiveMessage, record: Uint8Array, topic: string | 
   return isSingleTopic(originalTopic) ? { originalTopic } : {};
 }
 
+/** The queue has an earlier expiry than the record after the broker's time was set back. */
+function withQueueExpiry(
+  attributes: MessageAttributes | null,
+  { expiresAtMs = 0 }: LiveMessage,
+): MessageAttributes | null {
+  const isEarlier = attributes !== null && expiresAtMs !== 0 && expiresAtMs < attributes.expiresAtMs;
+  return isEarlier ? { ...attributes, expiresAtMs } : attributes;
+}
+
 function toImportedMessage(
   live: LiveMessage,
   record: Uint8Array,
   boundTopics: ReadonlyMap<string, string>,
 ): ImportedMessage {
   const stored = readMessage(record, live);
-  const { destination, timestampMs, envelope, headerBlock, body, attributes } = stored;
+  const { destination, timestampMs, envelope, headerBlock, body } = stored;
+  const attributes = withQueueExpiry(stored.attributes, live);
   const { destination: queue, count, deadLetter, notBeforeMs } = live;
   const topic = isTopicBacklog(queue) ? importableTopic(destination, boundTopics.get(queue) ?? destination) : null;
   const history = { count, deadLetter, ...(live.isRedelivered && { isRedelivered: live.isRedelivered }) };

@@ -7,6 +7,7 @@ import { retryLater, waitsByOldTime } from '../schedules/schedule-correction.ts'
 import type { ScheduleCorrection, HeldMessage, TimeChange, TimeStep } from '../schedules/schedule-correction.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { Pace, TaskSteps, Wait } from '../scheduler.ts';
+import type { ExpiryCorrection } from './expiry-correction.ts';
 import { noHolder } from '../dispatch/message-holder.ts';
 
 /** A step costs 1. It corrects one schedule, or examines up to `messagesPerStep` messages. */
@@ -15,6 +16,12 @@ const messagesPerStep = 256;
 const awaitCommit: Wait = { waitMs: 5 };
 /** For this long after the time was set back, other nodes may use the old time for new messages. */
 const clockUpdateMs = 1000;
+
+/** The parts of the master that correct what needs a message's record. */
+export interface RecordCorrections {
+  readonly scheduleCorrection: ScheduleCorrection;
+  readonly expiryCorrection: ExpiryCorrection;
+}
 
 /**
  * Corrects delayed messages after the broker's time was set, so that their remaining delay stays the same. The due
@@ -25,9 +32,11 @@ const clockUpdateMs = 1000;
 export class TimeCorrection {
   readonly #context: MasterContext;
   readonly #scheduleCorrection: ScheduleCorrection;
+  readonly #expiryCorrection: ExpiryCorrection;
   #isRunning = false;
 
-  constructor(context: MasterContext, scheduleCorrection: ScheduleCorrection) {
+  constructor(context: MasterContext, { scheduleCorrection, expiryCorrection }: RecordCorrections) {
+    this.#expiryCorrection = expiryCorrection;
     this.#scheduleCorrection = scheduleCorrection;
     this.#context = context;
   }
@@ -68,11 +77,14 @@ export class TimeCorrection {
    * and then those that other nodes have dated before they learned the new time.
    */
   *#stepsBack(change: TimeChange, setAt: number, held: HeldMessage[]): TaskSteps {
-    const { state, timers, proposer } = this.#context;
+    const { state, timers, proposer, now } = this.#context;
     const { fromMs, byMs } = change;
     // The end of the second pass; 0: `clockUpdateMs` has not passed yet.
-    const late = { through: 0 };
-    timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
+    const late = { through: 0, endMs: 0 };
+    timers.after(clockUpdateMs, () => {
+      late.through = Math.max(proposer.position, setAt + 1);
+      late.endMs = now();
+    });
     // The new time enters the log first. Otherwise, if all nodes restarted now, the next master would find the time set
     // back again, and would correct the same messages a second time.
     while (state.mastershipStart.position <= setAt) yield awaitCommit;
@@ -81,6 +93,11 @@ export class TimeCorrection {
     yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);
     while (late.through === 0 || state.applied < late.through) yield retryLater;
     yield* this.#stepsOfAll({ ...change, first: setAt + 1, through: late.through, oldAfterMs: fromMs }, held);
+    // The expiries come last, because reading all their records can take long.
+    yield* this.#expiryCorrection.steps({ byMs, first: 0, through: setAt, oldAfterMs: fromMs + byMs });
+    // A node that has the new time can be a little ahead of the master.
+    const oldAfterMs = late.endMs + clockUpdateMs;
+    yield* this.#expiryCorrection.steps({ byMs, first: setAt + 1, through: late.through, oldAfterMs });
   }
 
   *#stepsOfAll(step: TimeStep, held: HeldMessage[]): TaskSteps {

@@ -1,8 +1,8 @@
 import type { MastershipGap } from '../../time/broker-time.ts';
 import type { Cancel } from '../../time/timers.ts';
-import type { ScheduleCorrection } from '../schedules/schedule-correction.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import { TimeCorrection } from './time-correction.ts';
+import type { RecordCorrections } from './time-correction.ts';
 import { TimeBroadcast } from './time-broadcast.ts';
 import type { MasterContext } from '../master-context.ts';
 
@@ -30,10 +30,10 @@ export class Timekeeping {
    * The last argument describes the time since the previous mastership: by how much the broker's time has gone back,
    * and for how long the whole broker was down.
    */
-  constructor(context: MasterContext, scheduleCorrection: ScheduleCorrection, { wentBackMs, outageMs }: MastershipGap) {
+  constructor(context: MasterContext, corrections: RecordCorrections, { wentBackMs, outageMs }: MastershipGap) {
     this.#context = context;
     this.#broadcast = new TimeBroadcast(context);
-    this.#correction = new TimeCorrection(context, scheduleCorrection);
+    this.#correction = new TimeCorrection(context, corrections);
     this.#inheritDuplicateWindow(outageMs);
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);

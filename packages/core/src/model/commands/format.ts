@@ -73,6 +73,8 @@ export const commandType = {
   decideBranch: 201,
   /** A message of a committed branch: its position, that of the message's record, and an `enqueue`. Needs feature level 11. */
   branchSend: 202,
+  /** A queue, and for some of its messages the position and an earlier expiry time. Needs feature level 11. */
+  shortenExpiries: 230,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

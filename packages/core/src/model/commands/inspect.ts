@@ -57,6 +57,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.pauseLink]: 'care',
   [commandType.idHashing]: 'care',
   [commandType.forgetHashedIds]: 'care',
+  [commandType.shortenExpiries]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

@@ -17,6 +17,8 @@ export interface LiveMessage extends MessageReference {
   readonly isRedelivered?: true;
   /** The message must not be delivered before this time; 0: no restriction. */
   readonly notBeforeMs: number;
+  /** Its expiry in this queue, which can be earlier than the one in its record; absent or 0: none. */
+  readonly expiresAtMs?: number;
   /** If `destination` is a topic: the linked brokers that have not confirmed the message. */
   readonly forLinks?: readonly string[];
 }
@@ -78,8 +80,8 @@ function* streamMessages({ queues, links, copies, messages: { streams } }: Repli
 }
 
 function describeFound({ name: destination, list }: Queue): LiveMessage {
-  const { position, size, count, deadLetter, notBeforeMs, key } = list.found;
-  const message = { position, destination, size, count, deadLetter, notBeforeMs };
+  const { position, size, count, deadLetter, notBeforeMs, expiresAtMs, key } = list.found;
+  const message = { position, destination, size, count, deadLetter, notBeforeMs, expiresAtMs };
   return key === undefined ? message : { ...message, key };
 }
 

@@ -203,6 +203,10 @@ export class MessageChunk {
     this.#traits?.setNotBefore(slot, timeMs);
   }
 
+  shortenExpiry(slot: number, timeMs: number): void {
+    this.#traits!.shortenExpiry(slot, timeMs);
+  }
+
   /** `counts`: see the field of that name. The same applies to the methods below. */
   append(position: number, size: number, counts: number, traits: MessageTraits | null): void {
     assert(this.used < this.capacity, 'a message is appended to a full chunk');

@@ -36,7 +36,14 @@ export interface Epochs {
 /** A `MessageList` without the methods that change the replicated state. */
 export type MessageListView = Omit<
   MessageList,
-  'insert' | 'removeFound' | 'setCount' | 'setKey' | 'setNotBefore' | 'setReturned' | 'countLostConnection'
+  | 'insert'
+  | 'removeFound'
+  | 'setCount'
+  | 'setKey'
+  | 'setNotBefore'
+  | 'setReturned'
+  | 'shortenExpiry'
+  | 'countLostConnection'
 >;
 
 const firstCapacity = 8;
@@ -326,6 +333,11 @@ export class MessageList {
   /** Sets the earliest delivery time; 0: no restriction. */
   setNotBefore(timeMs: number): void {
     if (this.notBeforeMs !== timeMs) this.#writableFound().setNotBefore(this.#slot, timeMs);
+  }
+
+  /** Replaces the message's expiry time with an earlier one, which is not 0. */
+  shortenExpiry(timeMs: number): void {
+    this.#writableFound().shortenExpiry(this.#slot, timeMs);
   }
 
   /** Marks the message as delivered, whether or not the delivery is ever counted. */

@@ -122,6 +122,12 @@ export class TraitColumns {
     this.#delayed = null;
   }
 
+  /** The message must have an expiry time. */
+  shortenExpiry(slot: number, timeMs: number): void {
+    this.#expires![slot] = timeMs;
+    this.#earliestExpiryMs = Math.min(this.#earliestExpiryMs, timeMs);
+  }
+
   /** Reads the delivery times again only if one of them has changed or come since the last call. */
   countDelayed(nowMs: number): DelayedCount {
     const times = this.#notBefore;

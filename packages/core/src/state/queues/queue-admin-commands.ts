@@ -39,6 +39,9 @@ export function applyQueueCommand(
     case commandType.copy:
       applyCopy(state, names, position, input);
       return true;
+    case commandType.shortenExpiries:
+      shortenExpiries(state, names.read(input), input);
+      return true;
     case commandType.pause: {
       const on = input.byte() === 1;
       const queue = state.messages.queue(names.read(input, input.end - input.at));
@@ -161,4 +164,17 @@ function withoutDeadLetter(traits: MessageTraits | null): MessageTraits | null {
   if (traits === null || traits.deadLetter === null) return traits;
   const { expiresAtMs, notBeforeMs, group } = traits;
   return expiresAtMs === 0 && notBeforeMs === 0 && group === 0 ? null : { ...traits, deadLetter: null };
+}
+
+/** A message may have left the queue meanwhile, or have lost its expiry as a dead letter. */
+function shortenExpiries({ queues, messages }: ReplicatedState, name: string, input: ByteReader): void {
+  const queue = queues.get(name);
+  while (input.at < input.end) {
+    const position = input.number();
+    const expiresAtMs = input.number();
+    if (queue?.list.find(position) !== true || queue.list.expiresAtMs <= expiresAtMs) continue;
+    queue.list.shortenExpiry(expiresAtMs);
+    messages.counts.change(0);
+    messages.changes.note(queue);
+  }
 }

@@ -229,6 +229,12 @@ export class QueueMessages {
     this.#found.setNotBefore(timeMs);
   }
 
+  /** Replaces the message's expiry time with an earlier one, which is not 0. */
+  shortenExpiry(timeMs: number): void {
+    this.#beforeChange();
+    this.#found.shortenExpiry(timeMs);
+  }
+
   /** Marks the message as delivered, whether or not the delivery is ever counted. */
   setReturned(): void {
     this.#beforeChange();

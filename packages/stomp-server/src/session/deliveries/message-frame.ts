@@ -84,7 +84,8 @@ export function writeMessageFrame(
   // A dead letter no longer expires, not even after an operator has returned it to its queue.
   const hasLostExpiry = message.deadLetter !== null || (delivery.redelivered && delivery.expiresAtMs === 0);
   const expiresAtMs = hasLostExpiry ? 0 : (message.attributes?.expiresAtMs ?? 0);
-  if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
+  // The queue has an earlier expiry than the record after the broker's time was set back.
+  if (expiresAtMs !== 0) writer.number('expires', Math.min(expiresAtMs, delivery.expiresAtMs || Infinity));
   if (message.attributes?.key !== undefined) writer.header('lockstep-message-key', message.attributes.key.name);
   const { schedulePosition = 0 } = message;
   if (schedulePosition !== 0) writer.number('scheduledJobId', schedulePosition);

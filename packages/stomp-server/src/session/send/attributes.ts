@@ -8,14 +8,15 @@ import {
   withDuplicateId,
 } from '@lockstep/core';
 import { matchesBytes } from '../../codec/bytes.ts';
-import { HeaderNameSet } from '../../codec/index.ts';
+import { versionOf } from '../../codec/envelope.ts';
+import { HeaderNameSet, HeaderSearch } from '../../codec/index.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { effectiveArguments } from '../../headers/queue-arguments.ts';
 import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
 import { toNamedSchedule } from '../schedules/named-schedule.ts';
 import { FrameError } from '../frame-error.ts';
-import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
+import type { MessageAttributes, MessageSchedule, NewMessage } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
@@ -157,6 +158,20 @@ export function readSendAttributes(
 /** The shorter of two lifetimes, where 0 means unlimited. */
 function shortest(firstMs: number, secondMs: number): number {
   return firstMs === 0 || secondMs === 0 ? firstMs + secondMs : Math.min(firstMs, secondMs);
+}
+
+const lifetimeSearches = [sendHeaders.ttlMs, sendHeaders.expirationMs].map(({ names, type }) => ({
+  type,
+  searches: names.map((name) => new HeaderSearch(name)),
+}));
+
+/** The `ttlMs` that `readSendAttributes` has read from the SEND of a stored message. Its record keeps only the expiry. */
+export function storedTimeToLiveOf({ headerBlock, envelope }: Pick<NewMessage, 'envelope' | 'headerBlock'>): number {
+  const lifetimes = lifetimeSearches.map(({ type, searches }) => {
+    const text = searches.map((search) => search.valueIn(headerBlock, versionOf(envelope))?.trim()).find(Boolean);
+    return type.parse(text ?? '') ?? 0;
+  });
+  return lifetimes.reduce(shortest);
 }
 
 type ScheduleHeaders = Pick<SendHeaders, 'delayMs' | 'dueAtMs' | 'periodMs' | 'repeat' | 'cron'>;
