@@ -1,12 +1,24 @@
 /** Root runs commands on the data directory of another user. Other users see that their own commands work. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 
 import t from 'tap';
 
-import { ProcessCluster } from '../harness/process-cluster.ts';
-import { lockstep, program, ProgramRun } from '../harness/program-runs.ts';
+import { Authority } from '../harness/certificates.ts';
+import { mayMount, ProcessCluster } from '../harness/process-cluster.ts';
+import { lockstep, program, ProgramRun, spawnProgram } from '../harness/program-runs.ts';
 
 const self = process.getuid!();
 const owner = self === 0 ? 4711 : self;
@@ -75,3 +87,47 @@ t.test('no command writes through a link to a folder that the owner may not writ
     t.same(readdirSync(foreign), [], command);
   }
 });
+
+t.test('a node warns of the files that it cannot read again as the owner', async (t) => {
+  const { cert, key } = await (await Authority.create('company')).certify(hidden, 'server');
+  const config = join(hidden, 'lockstep.yaml');
+  writeFileSync(config, JSON.stringify({ tls: { cert, key }, listeners: [{ stomps: '127.0.0.1:0' }] }));
+  const started = new ProgramRun(['start', '--data', makeOwned('renewing'), '--config', config]);
+  t.teardown(() => void started.child.kill('SIGKILL'));
+  await started.line(/"msg":"ready"/);
+  const named = /renewals of certificates will fail.* cannot read (.*?): /.exec(started.lines.join('\n'))?.[1];
+  t.equal(named, owner === self ? undefined : [config, cert, key].join(', '));
+});
+
+t.test('a program that the owner cannot read restores, and names the remedy when it cannot start', async (t) => {
+  const repository = join(dirname(program), '../../..');
+  for (const part of ['package.json', 'packages/broker/package.json', 'packages/broker/bin', 'build/program'])
+    cpSync(join(repository, part), join(hidden, part), { recursive: true });
+  const data = makeOwned('hidden-program');
+  const run = (...args: readonly string[]): object =>
+    spawnSync(process.execPath, [join(hidden, 'packages/broker/bin/lockstep.js'), ...args], {
+      encoding: 'utf8',
+      // A node that starts stops again, because its input has ended.
+      env: { LOCKSTEP_ENDS_WITH_STDIN: 'yes' },
+    });
+  t.match(run('restore', backup, '--data', data, '--yes'), { status: 0 });
+  const refusal = { status: 2, stderr: /the owner of .* \(user 4711\) cannot read .*hidden.*chown -R/ };
+  t.match(
+    run('start', '--data', data, '--broker', 'test', '--stomp', '127.0.0.1:0'),
+    owner === self ? { status: 0 } : refusal,
+  );
+});
+
+if (mayMount()) {
+  t.test("a node has the owner's groups, through which it may read keys", async (t) => {
+    writeFileSync(join(hidden, 'passwd'), `broker:x:${owner}:${owner}::/:/bin/false\n`);
+    writeFileSync(join(hidden, 'group'), 'keys:x:4712:broker\n');
+    const mounts = 'mount --bind "$0/passwd" /etc/passwd && mount --bind "$0/group" /etc/group && exec "$@"';
+    const wrapper = ['unshare', '--mount', 'sh', '-c', mounts, hidden];
+    const child = spawnProgram(['start', '--data', makeOwned('grouped'), '--stomp', '127.0.0.1:0'], { wrapper });
+    t.teardown(() => void child.kill('SIGKILL'));
+    // The log begins when the user has changed.
+    await once(child.stdout, 'readable');
+    t.match(readFileSync(`/proc/${child.pid}/status`, 'utf8'), /^Groups:.*\b4712\b/m);
+  });
+}

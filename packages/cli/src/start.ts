@@ -5,7 +5,14 @@ import { formatAddress } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { BrokerNode, nodeLimits } from '@lockstep/node';
 import type { BrokerNodeOptions, ListenerKind, RunningNode } from '@lockstep/node';
-import { becomeOwnerOf, GarbageCollector, hasOtherOwner, ProcessMemory, usableCores } from '@lockstep/platform';
+import {
+  becomeOwnerOf,
+  explainUnreadable,
+  GarbageCollector,
+  hasOtherOwner,
+  ProcessMemory,
+  usableCores,
+} from '@lockstep/platform';
 import type { AuditEvent } from '@lockstep/security';
 import { logOutput, NodeInstance, startFailure } from '@lockstep/server';
 import type { StartedNode, StartNode } from '@lockstep/server';
@@ -37,7 +44,7 @@ export async function start(
   const changesUser = hasOtherOwner(settings.data);
   const instance = await NodeInstance.open(settings, output, 'flags', () => becomeOwnerOf(settings.data));
   const { log, logs, reloader } = instance;
-  if (changesUser) log.info('started as root: running as the owner of the data directory', { uid: process.getuid!() });
+  if (changesUser) logChangeOfUser(instance, config);
   const shutdown = new Shutdown(instance);
   shutdown.watchProcess();
   if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
@@ -55,6 +62,15 @@ export async function start(
   node.onRoleChange((role, master) => log.info('role', { role, master }));
   reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
   log.always('ready', readyFields(node, admin));
+}
+
+/** Root has read the files for this start, so without the warning only a later renewal would show the problem. */
+function logChangeOfUser({ log, reloader, settings }: NodeInstance, config: string | undefined): void {
+  log.info('started as root: running as the owner of the data directory', { uid: process.getuid!() });
+  const certificates = reloader.certificates.flatMap(({ path, key }) => [path, key?.path]);
+  const files = [config, ...certificates].filter((file) => file !== undefined);
+  const problem = explainUnreadable(settings.data, files);
+  if (problem !== null) log.warn(`reloads and renewals of certificates will fail, because ${problem}`);
 }
 
 function reloadEvent(outcome: ReloadOutcome): AuditEvent {

@@ -2,10 +2,15 @@
  * Root writes to a data directory only as the user who owns it. That user can put links into the directory, which would
  * lead root's writes anywhere. And the node, which runs as that user, could not read files that belong to root.
  */
-import { lstatSync, statSync } from 'node:fs';
+import { accessSync, constants, lstatSync, statSync } from 'node:fs';
 import type { Stats } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+import { CommandError, exitCodes } from './program/exit-codes.ts';
 
 type Owner = Pick<Stats, 'uid' | 'gid'>;
+/** The types of Node.js lack this function. */
+type PosixProcess = NodeJS.Process & { initgroups(user: number, extraGroup: number): void };
 
 const root = 0;
 
@@ -26,13 +31,49 @@ export function hasOtherOwner(directory: string): boolean {
   return findOtherOwner(directory) !== null;
 }
 
-/** Makes this process the directory's owner for good, if it runs as root. */
+/** Gives this process the owner's groups, such as Debian's `ssl-cert`, which may read private keys. */
+function joinGroupsOf({ uid, gid }: Owner): void {
+  try {
+    (process as PosixProcess).initgroups(uid, gid);
+  } catch {
+    // The owner has no account, as is usual in a container.
+    process.setgroups!([gid]);
+  }
+}
+
+/**
+ * After `becomeOwnerOf`: says which of these files the owner cannot read, with the remedy. Null: it can read all of
+ * them.
+ */
+export function explainUnreadable(directory: string, files: readonly string[]): string | null {
+  const unreadable = [...new Set(files)].filter((file) => !isReadable(file));
+  if (unreadable.length === 0) return null;
+  const cause = `the owner of ${directory} (user ${process.getuid!()}) cannot read ${unreadable.join(', ')}`;
+  return `${cause}: give that user access, or give the directory to root with \`chown -R\``;
+}
+
+function isReadable(file: string): boolean {
+  try {
+    accessSync(file, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Makes this process the directory's owner for good, if it runs as root.
+ * @throws CommandError if the owner cannot read the program, which loads further parts later
+ */
 export function becomeOwnerOf(directory: string): void {
   const owner = findOtherOwner(directory);
   if (owner === null) return;
-  process.setgroups!([owner.gid]);
+  joinGroupsOf(owner);
   process.setgid!(owner.gid);
   process.setuid!(owner.uid);
+  const problem = explainUnreadable(directory, [fileURLToPath(import.meta.url)]);
+  if (problem !== null)
+    throw new CommandError(exitCodes.usage, `started as root, the program cannot run, because ${problem}`);
 }
 
 /** Like `becomeOwnerOf`, but only until `work` has ended. The change applies to the whole process. */
@@ -41,7 +82,7 @@ export async function asOwnerOf<Result>(directory: string, work: () => Promise<R
   if (owner === null) return work();
   const groups = process.getgroups!();
   const gid = process.getegid!();
-  process.setgroups!([owner.gid]);
+  joinGroupsOf(owner);
   process.setegid!(owner.gid);
   process.seteuid!(owner.uid);
   try {

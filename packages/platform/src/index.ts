@@ -8,7 +8,7 @@ export { ClientThreads } from './clients/threads/client-threads.ts';
 export { canSharePorts, countClientThreads, usableCores } from './clients/threads/machine.ts';
 export { memoryKnownToRuntime, usableMemory } from './control-group.ts';
 export { DataLockedError, DataLockLostError, lockDataDirectory, requireUnlocked } from './data-lock.ts';
-export { asOwnerOf, becomeOwnerOf, hasOtherOwner } from './directory-owner.ts';
+export { asOwnerOf, becomeOwnerOf, explainUnreadable, hasOtherOwner } from './directory-owner.ts';
 export type { DataLock } from './data-lock.ts';
 export { EventLoopDelay } from './event-loop-delay.ts';
 export { GarbageCollector } from './garbage-collector.ts';
