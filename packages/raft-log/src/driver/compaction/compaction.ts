@@ -66,15 +66,17 @@ export class Compaction {
     const isOnDisk = snapshot.index <= (storage.snapshot?.index ?? 0);
     assert(isOffered || isOnDisk, 'compaction relies on a snapshot of this node only when it is on disk');
     const uses = await this.#count(snapshot);
-    this.#isThorough ||= isOffered || diskLimits.isShort;
+    // The limits of a follower refuse nothing, and a large shared disk may be beyond them all the time. Thorough
+    // compaction writes each record many times, so such a follower begins it only if that ends the excess.
+    const isAwaited = isOffered || (raft?.role === 'leader' ? diskLimits.isShort : diskLimits.lacksDrainRoom);
+    const deadBytes = sumOf(uses, 'bytes') - sumOf(uses, 'liveBytes');
+    this.#isThorough ||= isAwaited || (diskLimits.isShort && deadBytes >= diskLimits.excessBytes);
     const plan = planRewrite(uses, settings.segmentBytes, this.#isThorough);
     if (plan === null) {
       this.#isThorough = false;
       return false;
     }
     if (this.#context.options.checksInvariants === true) this.#checkNeeded(snapshot, plan.ids);
-    // The limits of a follower refuse nothing, and a large shared disk may be beyond them all the time.
-    const isAwaited = isOffered || (raft?.role === 'leader' ? diskLimits.isShort : diskLimits.lacksDrainRoom);
     const rate = isAwaited ? Infinity : this.#rate(uses);
     try {
       const isWantedHere = (position: number): boolean => isRecordNeeded(snapshot, position);

@@ -107,7 +107,7 @@ export class DiskLimits {
   lacksDrainRoom = false;
   /** This disk can be the reason why SENDs are refused. */
   isShort = false;
-  /** Called when `isShort` has become true. */
+  /** Called when `isShort` or `lacksDrainRoom` has become true. */
   onShort: () => void = () => {};
   readonly #throttle: Throttle;
   readonly #listeners: ((state: DiskState) => void)[] = [];
@@ -135,6 +135,11 @@ export class DiskLimits {
   /** See `DiskMeasurement.drainBytes`. */
   get drainBytes(): number {
     return drainFactor * this.#ports.disk.reserveBytes + this.#ports.snapshotBytes();
+  }
+
+  /** How much must be freed to bring the node below its hard limit. */
+  get excessBytes(): number {
+    return this.#bytesBeyond('hard', this.usage?.totalBytes ?? Infinity, this.usage?.freeBytes ?? Infinity);
   }
 
   /** Updates `room` before the next check. Never rejects. */
@@ -217,7 +222,9 @@ export class DiskLimits {
     const { totalBytes, freeBytes } = await disk.space();
     this.usage = totalBytes === Infinity ? null : { ownBytes: ownBytes(), freeBytes, totalBytes };
     this.room = this.#roomOf(totalBytes, freeBytes);
+    const lackedDrainRoom = this.lacksDrainRoom;
     this.lacksDrainRoom = totalBytes !== Infinity && freeBytes + disk.heldBytes <= drainReleaseFactor * this.drainBytes;
+    if (this.lacksDrainRoom && !lackedDrainRoom) this.onShort();
     return { totalBytes, freeBytes };
   }
 
@@ -250,18 +257,21 @@ export class DiskLimits {
 
   /** Describes the exceeded limit, or returns null. */
   #exceededLimit(which: 'soft' | 'hard', totalBytes: number, freeBytes: number): string | null {
-    const limitBytes = which === 'soft' ? this.#options.softLimitBytes : this.#options.hardLimitBytes;
+    if (this.#bytesBeyond(which, totalBytes, freeBytes) === 0) return null;
+    const limitBytes = this.#options[`${which}LimitBytes`];
+    return limitBytes === null
+      ? `the disk is more than ${limitShare[which] * 100} % full`
+      : `the journal has passed journal.${which}LimitBytes (${limitBytes})`;
+  }
+
+  #bytesBeyond(which: 'soft' | 'hard', totalBytes: number, freeBytes: number): number {
+    const limitBytes = this.#options[`${which}LimitBytes`];
     const isInForce = this.#state.pressure === 'hard' || this.#state.pressure === which;
-    if (limitBytes !== null) {
-      const limit = isInForce ? limitBytes * releaseShare : limitBytes;
-      return this.#ports.ownBytes() > limit
-        ? `the journal has passed journal.${which}LimitBytes (${limitBytes})`
-        : null;
-    }
-    if (totalBytes === Infinity) return null;
-    const limit = isInForce ? limitShare[which] * releaseShare : limitShare[which];
+    const share = isInForce ? releaseShare : 1;
+    if (limitBytes !== null) return Math.max(0, this.#ports.ownBytes() - share * limitBytes);
+    if (totalBytes === Infinity) return 0;
     const usedShare = 1 - freeBytes / totalBytes;
-    return usedShare > limit ? `the disk is more than ${limitShare[which] * 100} % full` : null;
+    return Math.max(0, usedShare - share * limitShare[which]) * totalBytes;
   }
 
   /** `logFields`: for the log line about a full disk. */

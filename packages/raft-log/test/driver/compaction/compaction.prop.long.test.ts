@@ -60,6 +60,23 @@ t.test('compaction keeps a record above the snapshot, even if nothing refers to 
   t.equal(typeof reads[0], 'object', 'the record is still there');
 });
 
+t.test('a follower above its own limit rewrites nearly full files only if that helps', async (t) => {
+  const stepsWith = async (disk: Partial<StoreBench['diskLimits']>): Promise<number> => {
+    const bench = await StoreBench.open(new SimDevice(new SimRandom('excess')), options);
+    for (let turn = 0; turn < 12; turn++) {
+      const drop = (i: number): number[] => (i === 4 ? [bench.last + 1] : []);
+      await bench.append([0, 1, 2, 3, 4].map((i) => ({ keep: true, drop: drop(i), filler: segmentBytes / 8 })));
+      await bench.snapshot();
+    }
+    await bench.compact();
+    Object.assign(bench.diskLimits, { isShort: true }, disk);
+    return bench.compact();
+  };
+  t.equal(await stepsWith({ excessBytes: 100 * segmentBytes }), 0, 'other programs have filled the disk');
+  t.ok(await stepsWith({ excessBytes: 1 }), 'the dead records make up the excess');
+  t.ok(await stepsWith({ excessBytes: 100 * segmentBytes, lacksDrainRoom: true }), 'the master waits for room');
+});
+
 interface Workload {
   /** Completes the title of the test. */
   readonly condition: string;

@@ -69,6 +69,8 @@ export class StoreBench {
   readonly storage: Storage;
   readonly sim: SimDisk;
   readonly compaction: Compaction;
+  /** The disk of a follower. */
+  readonly diskLimits = { isShort: false, lacksDrainRoom: false, excessBytes: 0 };
   live: LiveSet;
   durableSnapshot: DurableSnapshot;
   last: number;
@@ -88,7 +90,7 @@ export class StoreBench {
     this.durableSnapshot = found.durableSnapshot;
     this.last = storage.recovered.lastIndex;
     const settings = { segmentBytes: options.segmentBytes, compactionBytesPerSecond: 1 };
-    const context = contextWith({ clock: immediateClock, storage, settings, diskLimits: { isShort: false } });
+    const context = contextWith({ clock: immediateClock, storage, settings, diskLimits: this.diskLimits });
     this.compaction = new Compaction(
       Object.defineProperty(context, 'live', { get: () => this.live }),
       new Throttle(immediateClock),

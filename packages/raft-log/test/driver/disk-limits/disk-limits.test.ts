@@ -82,6 +82,17 @@ t.test('the room of the node is what other programs leave below the hard limit',
   t.equal(limited.limits.room.spareBytes, block, 'up to one and a half times a configured limit');
 });
 
+t.test('a disk above its hard limit tells the excess, and reports when it also lacks room to drain', async (t) => {
+  const bench = await new Bench().open({}, 1000);
+  t.equal(bench.limits.excessBytes, 0);
+  await bench.fillWithOtherFiles(930);
+  t.equal(Math.round(bench.limits.excessBytes / block), 50, 'down to 98 % of the limit');
+  let reports = 0;
+  bench.limits.onShort = () => reports++;
+  await bench.fillWithOtherFiles(997);
+  t.equal(reports, 1);
+});
+
 t.test('the default limits are 80 % and 90 % of the file system, with a hysteresis', async (t) => {
   const bench = await new Bench().open();
   t.ok(bench.disk.isAllocated, 'the reserve of a small disk is allocated at the start');
