@@ -49,17 +49,20 @@ export async function linkOf(cluster: ProcessCluster): Promise<LinkView | null> 
 /** A consumer that acknowledges each message immediately and records it. */
 export class Collector {
   readonly messages: RawFrame[] = [];
-  readonly #client: RawClient;
+  readonly client: RawClient;
   #read = 0;
 
   constructor(client: RawClient) {
-    this.#client = client;
+    this.client = client;
     client.socket.on('data', () => this.#look());
   }
 
-  static async of(client: RawClient, destination: string): Promise<Collector> {
+  /** `headers`: further lines, each with its line end. */
+  static async of(client: RawClient, destination: string, headers: string = ''): Promise<Collector> {
     const collector = new Collector(client);
-    client.say(`SUBSCRIBE\nid:1\ndestination:${destination}\nack:client-individual\nreceipt:subscribed\n\n\0`);
+    client.say(
+      `SUBSCRIBE\nid:1\ndestination:${destination}\nack:client-individual\n${headers}receipt:subscribed\n\n\0`,
+    );
     await client.receipt('subscribed');
     return collector;
   }
@@ -69,11 +72,11 @@ export class Collector {
   }
 
   #look(): void {
-    for (const frame of this.#client.frames.slice(this.#read)) {
+    for (const frame of this.client.frames.slice(this.#read)) {
       this.#read++;
       if (frame.command !== 'MESSAGE') continue;
       this.messages.push(frame);
-      this.#client.say(`ACK\nid:${frame.lines.find((line) => line.startsWith('ack:'))!.slice(4)}\n\n\0`);
+      this.client.say(`ACK\nid:${frame.lines.find((line) => line.startsWith('ack:'))!.slice(4)}\n\n\0`);
     }
   }
 }

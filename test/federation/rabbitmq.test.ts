@@ -4,6 +4,7 @@ import { startRabbitMq } from '../compatibility/index.ts';
 import { Authority } from '../harness/certificates.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf } from './bridged-broker.ts';
+import { testDurableTopicsWith } from './durable-topics-with.ts';
 import { client, count, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
 import { testOperationsWith } from './operations-with.ts';
 
@@ -13,6 +14,11 @@ const remote = await startRabbitMq(await authority.certify(directory, 'remote'))
 t.teardown(remote.stop);
 
 testLinksWith(remote);
+testDurableTopicsWith(remote, async (_, topic) => async () => {
+  const bindings = await remote.control('list_bindings', 'destination_name', 'routing_key');
+  const key = topic.slice('/topic/'.length);
+  return bindings.split('\n').filter((line) => line.includes('lockstep~') && line.endsWith(key)).length;
+});
 testOperationsWith(remote, own);
 
 t.test('messages pass to queues with their own arguments, and with a user-id', async (t) => {

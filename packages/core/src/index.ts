@@ -174,6 +174,7 @@ export type { ReleasedMessages } from './links/bound-series.ts';
 export type { DeadLetterHome, ForwardedMessage, ForwardingTarget } from './links/forwarded-message.ts';
 export { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
 export type { LinkCommand } from './links/link-command.ts';
+export type { KeptSubscription } from './links/kept-subscription.ts';
 export { LinkFilter, passAll } from './links/link-filter.ts';
 export type { LinkFilterOptions } from './links/link-filter.ts';
 export type { LinkExit } from './links/network-links.ts';

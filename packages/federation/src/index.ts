@@ -4,17 +4,20 @@
  * what a link sends. docs/internals/federation.md follows a message through both packages.
  */
 export { Bridge } from './bridge/bridge.ts';
-export type { BridgeOptions } from './bridge/bridge.ts';
 export type {
   BridgeAction,
   BridgeObstacle,
+  BridgeOptions,
   ConnectionAction,
   ConnectionFault,
+  DurableSubscription,
   LocalStore,
+  RemoteDelivery,
   RemoteEvent,
   RemoteSubscription,
 } from './bridge/bridge-types.ts';
 export { BridgeMemory } from './bridge/bridge-memory.ts';
+export { durableNamePrefix } from './bridge/durable-topics.ts';
 export { bridgeWindowBytes } from './bridge/sent-messages.ts';
 export type { DrainedQueue } from './bridge/bridge-memory.ts';
 export { linkFrameLimits, LinkConnection } from './connection/link-connection.ts';

@@ -23,7 +23,12 @@ export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/monitoring/advisory-message.ts';
 export { isSubscribableName } from './session/names/destination.ts';
 export { messageHeaders } from './session/deliveries/message-frame.ts';
-export { readRelayedMessage, sendRelayedMessage } from './session/links/relayed-message.ts';
+export {
+  isLockstepTemporary,
+  readRelayedMessage,
+  replyToOf,
+  sendRelayedMessage,
+} from './session/links/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/links/relayed-message.ts';
 export { schedulesDeletedBy } from './session/schedules/schedule-command.ts';
 export { isSentToDeclaredQueue } from './codec/envelope.ts';

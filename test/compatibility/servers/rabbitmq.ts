@@ -28,8 +28,8 @@ export interface RabbitMqWishes {
 }
 
 export interface RabbitMq extends RestartableServer {
-  /** Runs `rabbitmqctl`. */
-  readonly control: (...args: readonly string[]) => Promise<void>;
+  /** Runs `rabbitmqctl`, and resolves with its output. */
+  readonly control: (...args: readonly string[]) => Promise<string>;
 }
 
 /** The user `guest` may use every queue except those whose name begins with `forbidden`. */
@@ -89,8 +89,9 @@ export async function startRabbitMq(
     running = await spawnRabbitMq(options);
     await connects();
   };
-  const control = async (...args: readonly string[]): Promise<void> => {
-    await promisify(execFile)(controller, args, { env: { ...process.env, ...rabbitMqEnvironment(options) } });
+  const control = async (...args: readonly string[]): Promise<string> => {
+    const env = { ...process.env, ...rabbitMqEnvironment(options) };
+    return (await promisify(execFile)(controller, args, { env })).stdout;
   };
   const login = { host: '/', ...user };
   try {

@@ -13,6 +13,8 @@ export const featureLevels = {
   importedMarks: 11,
   /** The state keeps the hashes of duplicate ids that newer ones have displaced. */
   hashedIds: 11,
+  /** The state has the durable subscriptions that links have at other products. */
+  keptSubscriptions: 11,
   /** The log tells the subscribers of topics that they may have missed messages of a linked broker. */
   linkGaps: 11,
   /** JMS clients can name a temporary destination as an ordinary queue or topic. */

@@ -34,6 +34,8 @@ import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated
 import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
 import { setFounding } from '../links/founding.ts';
 import type { Founding } from '../links/founding.ts';
+import { readKeptSubscription, writeKeptSubscription } from '../links/kept-subscription.ts';
+import type { KeptSubscription } from '../links/kept-subscription.ts';
 import type { LinkList } from '../links/network-links.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
@@ -57,8 +59,9 @@ const kind = {
   hasQueues: 115,
   linkList: 116,
   founding: 135,
-  /** From feature level 11. */
+  /** This kind and the next are written from feature level 11 on. */
   paused: 170,
+  keptSubscription: 210,
 } as const;
 
 /** An item of a broker's link state. */
@@ -75,6 +78,7 @@ type Item =
   | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
   | { readonly kind: typeof kind.paused; readonly link: string }
+  | { readonly kind: typeof kind.keptSubscription; readonly subscription: KeptSubscription }
   | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
       readonly kind: typeof kind.series;
@@ -92,8 +96,8 @@ type Item =
  */
 export function captureLinkState(state: ReplicatedState): readonly Item[] {
   const { links } = state;
-  if (links.self.incarnation === 0 && links.received.size === 0 && !links.hasQueues && links.paused.size === 0)
-    return [];
+  const hasRecords = links.received.size + links.paused.size + links.keptSubscriptions.size > 0;
+  if (links.self.incarnation === 0 && !links.hasQueues && !hasRecords) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
   for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
@@ -108,6 +112,8 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const link of [...links.paused].toSorted()) items.push({ kind: kind.paused, link });
+  for (const subscription of links.keptSubscriptions.values())
+    items.push({ kind: kind.keptSubscription, subscription });
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
@@ -173,6 +179,9 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
       break;
     case kind.paused:
       writeText(out, item.link);
+      break;
+    case kind.keptSubscription:
+      writeKeptSubscription(out, item.subscription);
       break;
     case kind.forward:
       writeTopicCopy(out, item.forward);
@@ -298,6 +307,9 @@ export class LinkItemReader {
         break;
       case kind.paused:
         links.setPaused(readText(input), true);
+        break;
+      case kind.keptSubscription:
+        links.setKeptSubscription(readKeptSubscription(input));
         break;
       case kind.forward:
         restoreListedForward(this.#state, this.#topicCopy(input, 0));

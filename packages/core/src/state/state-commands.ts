@@ -1,6 +1,7 @@
 import { assert, ByteReader, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
+import { readKeptSubscription } from '../links/kept-subscription.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
 import { readIdHashing } from '../model/commands/id-hashing.ts';
@@ -220,6 +221,8 @@ export class StateCommands {
         const isPaused = input.byte() === 1;
         return this.#state.links.setPaused(decodeText(input.prefixed()), isPaused);
       }
+      case commandType.keepSubscription:
+        return this.#state.links.setKeptSubscription(readKeptSubscription(input));
       case commandType.settings:
       case commandType.settingsRemovingHosts:
       case commandType.hostRemoved:

@@ -176,6 +176,16 @@ t.test('a paused queue delivers nothing until it is resumed, even under a new ma
   );
 });
 
+t.test("a snapshot has the links' durable subscriptions, in the order of their age", async (t) => {
+  const bench = new Bench();
+  const kept = (name: string) => ({ name, link: 'old', topic: '/topic/a', state: 'kept' }) as const;
+  const ended = { ...kept('c'), state: 'ended' } as const;
+  for (const record of [kept('c'), kept('b'), kept('a'), ended, { ...kept('b'), state: 'deleted' } as const])
+    perform(bench, (one) => one.keepSubscription(record));
+  restoreFromSnapshot(bench);
+  t.same([...bench.broker.replica.state.links.keptSubscriptions.values()], [ended, kept('a')]);
+});
+
 t.test('a snapshot has the paused links', async (t) => {
   const bench = new Bench();
   for (const link of ['north', 'south']) perform(bench, (one) => one.pauseLink(link, true));

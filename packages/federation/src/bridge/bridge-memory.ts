@@ -39,8 +39,8 @@ export class RecentIds {
  */
 export class BridgeMemory {
   /**
-   * The ids of the queue messages from an ActiveMQ that this broker has stored. ActiveMQ delivers a message again if
-   * its ACK was lost, and the bridge then only acknowledges it.
+   * The ids of the messages from an ActiveMQ's queues and durable subscriptions that this broker has stored. ActiveMQ
+   * delivers a message again if its ACK was lost, and the bridge then only acknowledges it.
    */
   readonly stored: RecentIds = new RecentIds();
   /**
@@ -54,6 +54,10 @@ export class BridgeMemory {
    * the bridge must not count them as consumers there.
    */
   readonly sessions: RecentIds = new RecentIds();
+  /** The messages that an ActiveMQ has failed to convert, by `bodyKeyOf`. */
+  readonly unconvertible: RecentIds = new RecentIds();
+  /** The subscribed topics and patterns that have had a message without a body. */
+  readonly convertedTopics: RecentIds = new RecentIds();
   readonly durables: RemoteDurableSubscriptions = new RemoteDurableSubscriptions();
   readonly drained: DrainProgress = new DrainProgress();
   /**

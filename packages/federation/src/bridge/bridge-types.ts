@@ -8,7 +8,60 @@
  * subscribing. It numbers its STOMP connections, and `connection` is always such a number. A *receipt* is the remote
  * broker's confirmation of a frame. A *destination* is a queue or topic.
  */
-import type { ForwardedMessage, LinkDropCause, LinkMessage, Refusal } from '@lockstep/core';
+import type {
+  ForwardedMessage,
+  KeptSubscription,
+  LinkDropCause,
+  LinkFilter,
+  LinkMessage,
+  Refusal,
+} from '@lockstep/core';
+
+import type { BridgeMemory } from './bridge-memory.ts';
+
+export interface BridgeOptions<M> {
+  /** This logical broker's id. */
+  readonly broker: string;
+  /** The id by which this network knows the remote broker. No Lockstep broker has such an id. */
+  readonly peer: string;
+  /** The link's name. */
+  readonly link: string;
+  readonly product: 'activemq' | 'rabbitmq' | 'other';
+  /** The remote broker reports its consumers by *advisories*, which are messages on special topics of an ActiveMQ. */
+  readonly reportsConsumers: boolean;
+  /** Messages with demand here are fetched from the remote broker. */
+  readonly fetches: boolean;
+  /** Queues that are drained: their messages are fetched without demand here. Names, or with ActiveMQ also patterns. */
+  readonly drains: readonly string[];
+  /** Destinations whose messages are sent without announced demand: names, or the patterns of exchanges. */
+  readonly listed: readonly string[];
+  /** The pattern of the destinations here that stand for reply queues of the remote broker; null: it has none. */
+  readonly replies: string | null;
+  /** Those of `listed` that stand for exchanges. */
+  readonly exchanges: readonly string[];
+  /** The link's durable subscriptions in the log, the oldest first; null: the feature level allows none. */
+  readonly recorded: readonly DurableSubscription[] | null;
+  /** The destinations that may use the link. */
+  readonly filter: LinkFilter;
+  /**
+   * The greatest number of unacknowledged messages per subscription, and of messages that the link sends unconfirmed.
+   */
+  readonly prefetch: number;
+  /** Greater than for every earlier bridge of the link, in milliseconds since the epoch. */
+  readonly openedMs: number;
+  /**
+   * What the link remembers from its earlier bridges: the ids of the messages that this broker has `stored` or the
+   * remote broker has `confirmed`, the bridge's own `sessions`, the remote broker's durable subscriptions (`durables`),
+   * and the counts of `drained` messages.
+   */
+  readonly memory: BridgeMemory;
+  /** Reads this broker's limits, and the link's messages that wait for an answer (`bound`). */
+  readonly store: LocalStore;
+  /** Size of header block and body. */
+  readonly sizeOf: (message: M) => number;
+  /** For tests: each `flush` checks that every message of the link is in one place. */
+  readonly checksInvariants?: boolean;
+}
 
 /** The parts of a message that a bridge reads and writes. */
 export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;
@@ -39,7 +92,17 @@ export interface RemoteDelivery<M> {
   readonly message: M;
   /** Size of header block and body. */
   readonly bytes: number;
+  /**
+   * Only from an ActiveMQ. `converted`: it is a map or object message, and its body is JSON. `missing`: it has no body,
+   * and may be such a message that the subscription has not converted. Absent: the body is text or bytes.
+   */
+  readonly content?: 'converted' | 'missing' | undefined;
+  /** Only from an ActiveMQ: the message was sent to another destination, or to a list, and may have further copies. */
+  readonly isCopy?: boolean;
 }
+
+/** A durable subscription of the link at the remote broker. */
+export type DurableSubscription = Pick<KeptSubscription, 'name' | 'topic'>;
 
 export interface RemoteSubscription {
   readonly id: string;
@@ -51,6 +114,15 @@ export interface RemoteSubscription {
   readonly prefetch: number;
   /** false: the remote broker expects no acknowledgements, and `prefetch` limits nothing. */
   readonly acknowledges: boolean;
+  /**
+   * Asks an ActiveMQ for the content of map and object messages, as JSON. It ends the connection at an object whose
+   * class it does not have or trust.
+   */
+  readonly converts: boolean;
+  /** The name of a durable subscription, which must be the only one of its connection; absent: it is not durable. */
+  readonly durableName?: string | undefined;
+  /** The subscription only shows the messages of an ActiveMQ's queue, and ends with the event `browsed`. */
+  readonly browses?: boolean;
 }
 
 /** What is known about the end of a connection. */
@@ -71,6 +143,14 @@ export type RemoteEvent<M> =
   | { readonly type: 'receipt'; readonly connection: number; readonly id: string }
   /** The remote broker has refused a subscription, and the connection continues. */
   | { readonly type: 'refused'; readonly subscription: string; readonly reason: string }
+  /** A subscription that `browses` has shown all its messages. */
+  | { readonly type: 'browsed'; readonly subscription: string }
+  /** A reply from an ActiveMQ. Its destination is a temporary one of this broker, or of a broker behind it. */
+  | { readonly type: 'reply'; readonly delivery: RemoteDelivery<M> }
+  /** An ActiveMQ has not created the temporary destination for the replies to a request. */
+  | { readonly type: 'noReplyAddress'; readonly reason: string }
+  /** From this broker: the log has other durable subscriptions of the link now. They are listed the oldest first. */
+  | { readonly type: 'recorded'; readonly subscriptions: readonly DurableSubscription[] }
   /** From ActiveMQ: a consumer has come or gone. */
   | { readonly type: 'advisory'; readonly topic: string; readonly body: Uint8Array }
   /** The last event of a connection, also after `close` and `destroy`. Every other ERROR ends the connection. */
@@ -114,6 +194,12 @@ export type BridgeAction<M> =
    * up, which has no number.
    */
   | { readonly type: 'subscribeToAdvisories' }
+  /**
+   * The link needs durable subscriptions to exactly these topics and patterns. The caller records new ones in the log,
+   * and deletes the others at the remote broker.
+   */
+  | { readonly type: 'keepTopics'; readonly topics: readonly string[] }
+  | { readonly type: 'acknowledgeReply'; readonly delivery: RemoteDelivery<M> }
   | ConnectionAction<M>;
 
 /** The bridge's access to this broker: it reads the link's series and the limits, and reports dropped messages. */
@@ -154,6 +240,16 @@ type ObstacleKind =
   | 'too-large'
   /** A topic's message was too large for this broker, and a topic keeps nothing. */
   | 'missed'
+  /** ActiveMQ cannot convert some object messages of a queue. The others are fetched. */
+  | 'unconvertible'
+  /** A topic's message may have arrived without its body, because ActiveMQ has not converted it. */
+  | 'no-body'
+  /** The link has no durable subscription to a topic that is wanted durably. An ordinary one serves in its place. */
+  | 'not-durable'
+  /** A durable subscription that the link does not need any more is still at the remote broker. */
+  | 'not-deleted'
+  /** Requests have gone to the remote broker without a destination for their replies. */
+  | 'no-reply-address'
   /** Some messages name a destination that the subscribed pattern does not cover, so their real one is unknown. */
   | 'unknown-destination'
   /**

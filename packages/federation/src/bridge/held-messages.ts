@@ -62,6 +62,8 @@ export class HeldMessages<M extends BridgedMessage> {
   #notBeforeMs = 0;
   /** By destination. */
   readonly #tooLarge = new Map<string, TooLarge>();
+  /** By queue: the number of messages that ActiveMQ cannot convert. */
+  readonly #unconvertible = new Map<string, number>();
   /**
    * The obstacle for the last message whose destination is unknown, and until when it is reported. A queue keeps that
    * message, so its report lasts as long as the subscription.
@@ -73,8 +75,8 @@ export class HeldMessages<M extends BridgedMessage> {
   inFlight = 0;
   /** Memory of the waiting messages and the transfers. */
   bytes = 0;
-  /** Queue messages that are too large. Each takes a place in the subscription's prefetch for good. */
-  tooLargeCount = 0;
+  /** Queue messages that are too large or unconvertible. Each takes a place in the subscription's prefetch for good. */
+  leftCount = 0;
   /**
    * Set when a message is too large and the remote broker counts its deliveries: the limit that it exceeds. Fetching
    * such a message again and again could make the remote broker drop it, so the bridge stops fetching the queue.
@@ -102,8 +104,16 @@ export class HeldMessages<M extends BridgedMessage> {
       if (!isTopicDemand(destination)) found.push({ destination, kind: 'too-large', cause: all });
       else if (nowMs - lastMs < missedMs) found.push({ destination, kind: 'missed', cause: all });
     }
+    for (const [destination, count] of this.#unconvertible)
+      found.push({ destination, kind: 'unconvertible', cause: count === 1 ? '1 message' : `${count} messages` });
     if (this.#unknown !== null && nowMs < this.#unknown.untilMs) found.push(this.#unknown.obstacle);
     return found;
+  }
+
+  /** Counts a queue's message that stays unacknowledged, because ActiveMQ cannot convert it. */
+  noteUnconvertible({ message: { destination } }: RemoteDelivery<M>): void {
+    this.#unconvertible.set(destination, (this.#unconvertible.get(destination) ?? 0) + 1);
+    this.leftCount++;
   }
 
   /** Notes that a message names a destination outside the subscription's pattern. The message itself is not kept. */
@@ -144,13 +154,16 @@ export class HeldMessages<M extends BridgedMessage> {
     return refusal === null || !this.#keepTooLarge(delivery, 'the message does not fit into the journal', nowMs);
   }
 
-  /** Forgets the waiting messages for which `isUnwanted` holds. */
-  discard(isUnwanted: (delivery: RemoteDelivery<M>) => boolean): void {
+  /** Forgets the waiting messages for which `isUnwanted` holds, and returns them. */
+  discard(isUnwanted: (delivery: RemoteDelivery<M>) => boolean): readonly RemoteDelivery<M>[] {
+    const discarded: RemoteDelivery<M>[] = [];
     this.#waiting = this.#waiting.filter((delivery) => {
       if (!isUnwanted(delivery)) return true;
       this.bytes -= messageSize(delivery);
+      discarded.push(delivery);
       return false;
     });
+    return discarded;
   }
 
   /**
@@ -209,7 +222,7 @@ export class HeldMessages<M extends BridgedMessage> {
     const count = (this.#tooLarge.get(destination)?.count ?? 0) + 1;
     this.#tooLarge.set(destination, { cause, count, lastMs: nowMs });
     if (isTopicDemand(destination)) return false;
-    this.tooLargeCount++;
+    this.leftCount++;
     if (isCounted) this.countedCause = cause;
     return true;
   }

@@ -1,4 +1,4 @@
-import { DestinationPattern, hasWildcard, isTaking } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isTaking, isTopicDemand } from '@lockstep/core';
 import { isNamedDestination } from '@lockstep/kernel';
 
 import type { BrokerDemand, DemandAnnouncement } from '@lockstep/core';
@@ -30,6 +30,8 @@ interface Wanted {
 export class LocalDemandView {
   /** By name or pattern. Each entry has at least one broker. */
   readonly #wanted = new Map<string, Wanted>();
+  /** False until the link has announced all demand. */
+  isComplete = false;
 
   /**
    * Applies the link's announcement. A complete one replaces all earlier demand. For each broker, `unset` has the
@@ -41,6 +43,7 @@ export class LocalDemandView {
    */
   applyAnnouncement({ isComplete, brokers }: DemandAnnouncement): void {
     if (isComplete) this.#wanted.clear();
+    this.isComplete ||= isComplete;
     for (const { broker, set, unset } of brokers) {
       for (const destination of unset) this.#set(destination, broker, null);
       for (const route of set) this.#set(route.destination, broker, isTaking(route) ? route.want : null);
@@ -52,14 +55,16 @@ export class LocalDemandView {
     return this.#wanted.keys();
   }
 
+  /** Those of `destinations` that are topics, and whose demand continues while no client is connected. */
+  get durableTopics(): readonly string[] {
+    return [...this.#wanted]
+      .filter(([name, { wants }]) => isTopicDemand(name) && [...wants.values()].some(({ durable }) => durable))
+      .map(([name]) => name);
+  }
+
   /** The names and patterns in `destinations` that cover this destination. */
   namesFor(destination: string): readonly string[] {
     return [...this.#wanted].filter(([, { pattern }]) => pattern.covers(destination)).map(([name]) => name);
-  }
-
-  /** Whether there is demand for some destination that this name or pattern matches. */
-  overlaps(destination: string): boolean {
-    return [...this.#wanted.values()].some(({ pattern }) => pattern.overlaps(destination));
   }
 
   /** The brokers with demand for the destination. */

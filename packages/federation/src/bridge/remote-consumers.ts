@@ -46,6 +46,8 @@ const kinds = new Map<string, 'queue' | 'topic'>([
 export class RemoteConsumers {
   /** The ids of this link's own connections. Their consumers fetch messages for this broker, and do not count. */
   readonly #bridgeSessions: Pick<RecentIds, 'has'>;
+  /** Begins the names of the link's own durable subscriptions, whose connections do not learn their ids. */
+  readonly #ownPrefix: string;
   /**
    * The selectors of the durable subscriptions, by topic and name. A subscription stays there when its consumer leaves,
    * until ActiveMQ reports that it was deleted. The list outlives this object.
@@ -55,7 +57,8 @@ export class RemoteConsumers {
   readonly #consumers = new Map<string, RemoteConsumer>();
   readonly #byDestination = new Map<string, Set<RemoteConsumer>>();
 
-  constructor(bridgeSessions: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions) {
+  constructor(bridgeSessions: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions, ownPrefix: string) {
+    this.#ownPrefix = ownPrefix;
     this.#bridgeSessions = bridgeSessions;
     this.#durables = durables;
   }
@@ -95,6 +98,7 @@ export class RemoteConsumers {
     const selector = selectorOf(added?.selector);
     const consumer = { destinations, selector };
     const subscription = added?.subscriptionName;
+    if (typeof subscription === 'string' && subscription.startsWith(this.#ownPrefix)) return [];
     if (typeof subscription === 'string')
       for (const destination of destinations)
         if (isTopicDemand(destination)) this.#durables.add(destination, subscription, selector);

@@ -1,6 +1,7 @@
 import type { BrokerDemand, DemandRoute, ForwardedMessage, ForwardingTarget } from '@lockstep/core';
 
 import { isSameDemand, isTopicDemand, presenceDestination } from '@lockstep/core';
+import { isNamedQueue } from '@lockstep/kernel';
 import type { BridgeAction } from './bridge-types.ts';
 
 /**
@@ -68,8 +69,7 @@ export class RemoteDemandView<M> {
       if (want === null && !isTopicDemand(destination)) unset.push(destination);
       else set.push(route);
       // The remote broker grants no credit, so a queue gets an unlimited one. Topics need none.
-      if (want !== null && destination !== presenceDestination && !isTopicDemand(destination))
-        limits.push([destination, Infinity]);
+      if (want !== null && isNamedQueue(destination)) limits.push([destination, Infinity]);
     }
     this.#changes.clear();
     const announcement = { isComplete: this.#isFirst, brokers: [{ broker: this.#peer, set, unset }] };

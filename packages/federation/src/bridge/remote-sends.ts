@@ -1,6 +1,5 @@
-import { assert } from '@lockstep/kernel';
+import { assert, isNamedQueue } from '@lockstep/kernel';
 
-import { isTopicDemand } from '@lockstep/core';
 import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from './bridge-types.ts';
 import type { RecentIds } from './bridge-memory.ts';
 import { messageSize } from './fetched-messages.ts';
@@ -195,7 +194,7 @@ export class RemoteSends<M extends BridgedMessage> {
       return false;
     }
     // Only a queue's messages are withheld by their size. A topic's messages are handed over, and refused if need be.
-    return isTopicDemand(destination) || !known.failures.withholds(bytes, nowMs);
+    return !isNamedQueue(destination) || !known.failures.withholds(bytes, nowMs);
   }
 
   obstacles(nowMs: number): readonly BridgeObstacle[] {
@@ -339,7 +338,7 @@ export class RemoteSends<M extends BridgedMessage> {
       this.#closed.delete(name);
       // A grant of *credit*, the number of messages that the link may send, makes it look at the destination again. The
       // limit of 0 changes nothing, because the credit is already unlimited.
-      out.push({ type: 'toLink', message: { type: 'grant', limits: isTopicDemand(name) ? [] : [[name, 0]] } });
+      out.push({ type: 'toLink', message: { type: 'grant', limits: isNamedQueue(name) ? [[name, 0]] : [] } });
     }
   }
 

@@ -33,12 +33,17 @@ const sharedFullMs = 2000;
  * without waiting for room.
  */
 const growth = { factor: 10, rounds: 100 };
+/** The prefetch at an ActiveMQ grows no further for messages that are left there. */
+const activeMqPrefetchMax = 30_000;
 /** The limit of `#groups`. */
 const sharedConnectionsMax = 32;
 /** ActiveMQ keeps the unacknowledged messages of ended subscriptions in memory until their connection ends. */
 const returnedBytesMax = 64 * mebibyte;
 
-export interface WantedSubscription extends Pick<RemoteSubscription, 'selector' | 'prefetch'> {
+export interface WantedSubscription extends Pick<
+  RemoteSubscription,
+  'selector' | 'prefetch' | 'converts' | 'durableName'
+> {
   /** The subscription may share a connection with others. */
   readonly isShared: boolean;
 }
@@ -53,8 +58,8 @@ interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
    * - `bytes`: their memory. `inFlight`: how many are transfers without a reply.
    * - `full`: the queues that lack room for them, each with the size of its first message, and since when.
    * - `storedInRow`: how many were stored since one had to wait for room.
-   * - `tooLargeCount`: how many queue messages are too large for this broker. Each keeps a place in the prefetch.
-   * - `countedCause`: why one of those is too large, if the remote broker counts its deliveries and might drop it; else
+   * - `leftCount`: how many queue messages are too large or unconvertible. Each keeps a place in the prefetch.
+   * - `countedCause`: why one is too large, if the remote broker counts its deliveries and might drop it; else
    *   null.
    */
   readonly held: HeldMessages<M>;
@@ -84,7 +89,9 @@ export interface RemoteSubscriptionsOptions<M> {
    * does not fit; null: it fits.
    */
   readonly store: LocalStore;
-  readonly memory: BridgeMemory;
+  readonly memory: Pick<BridgeMemory, 'full' | 'prefetch' | 'stopped'>;
+  /** Begins the ids of the subscriptions. */
+  readonly idPrefix: string;
   /** Returns a number that no connection has had. */
   readonly nextConnection: () => number;
   /**
@@ -102,7 +109,7 @@ export interface RemoteSubscriptionsOptions<M> {
  *
  * Each subscription has its own connection, so the end or the blocking of a connection affects only one destination.
  * The exception is the subscriptions at an ActiveMQ for the consumers at this broker: there can be thousands of them,
- * so they share connections.
+ * so they share connections unless they are durable.
  *
  * When a subscription ends, the remote broker counts a delivery for each unacknowledged message, and it may limit the
  * number of deliveries. So the bridge subscribes to a queue only while the queue of that name here has room, and its
@@ -135,8 +142,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
    * connection fails, so that the subscription that causes the failures affects ever fewer others.
    */
   #groups = 1;
-  /** By queue: the extra prefetch for messages that are too large, which are never acknowledged. */
-  readonly #tooLargeCounts = new Map<string, number>();
+  /** By queue: the extra prefetch for messages that are too large or unconvertible, and so never acknowledged. */
+  readonly #leftCounts = new Map<string, number>();
   /** The messages whose first copy is too large and is never acknowledged. All `QueueCopies` share them. */
   readonly #tooLargeCopies = new RecentIds();
   /**
@@ -191,10 +198,19 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#isStale = true;
   }
 
-  /** The name or pattern of that subscription; undefined: it takes no more messages. */
-  destinationOf(id: string): string | undefined {
+  /** undefined: the subscription takes no more messages, or belongs to another instance. */
+  findOpen(id: string): RemoteSubscription | undefined {
     const subscription = this.#byId.get(id);
-    return subscription?.state === 'open' ? subscription.destination : undefined;
+    return subscription?.state === 'open' ? subscription : undefined;
+  }
+
+  /** Whether the subscription belongs to this instance, in any state. */
+  has(id: string): boolean {
+    return this.#byId.has(id);
+  }
+
+  openOn(connection: number): readonly RemoteSubscription[] {
+    return this.#subscriptionsOn(connection).filter(({ state }) => state === 'open');
   }
 
   /**
@@ -216,10 +232,18 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     subscription.received.bytes += delivery.bytes;
     this.#busy.add(subscription);
     const { held, copies } = subscription;
-    const { tooLargeCount } = held;
+    const { leftCount } = held;
     // `add` rejects only a topic's message that is too large. A topic would not keep it for later.
     if (!held.add(delivery, nowMs)) this.acknowledge(delivery, out);
-    if (held.tooLargeCount > tooLargeCount) copies?.noteTooLarge(delivery);
+    if (held.leftCount > leftCount) copies?.noteTooLarge(delivery);
+  }
+
+  /** Reports a queue's message of an open subscription that ActiveMQ cannot convert, and leaves it unacknowledged. */
+  skipUnconvertible(delivery: RemoteDelivery<M>): void {
+    const subscription = this.#byId.get(delivery.subscription)!;
+    subscription.held.noteUnconvertible(delivery);
+    subscription.copies?.noteTooLarge(delivery);
+    this.#busy.add(subscription);
   }
 
   /**
@@ -287,7 +311,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   flush(nowMs: number, out: BridgeAction<M>[]): void {
     if (nowMs >= this.#reviewMs) this.#review(nowMs);
     if (this.#isStale)
-      for (const subscription of this.#byId.values()) if (!this.#isWanted(subscription)) this.#end(subscription, nowMs);
+      for (const subscription of this.#byId.values())
+        if (!this.#isWanted(subscription) || this.#mayBeginToConvert(subscription)) this.#end(subscription, nowMs);
     for (const subscription of this.#busy) this.#renewForCopies(subscription, nowMs);
     for (const subscription of this.#busy) this.#advance(subscription, nowMs, out);
     if (this.#isStale) this.#subscribeAll(nowMs, out);
@@ -351,10 +376,12 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       // connection. To end this soon, the held messages go to the link without waiting for credit. So does a message
       // whose deliveries the remote broker counts (`isCounted`).
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
-      // Only a topic pattern at an ActiveMQ has no ACKs. It can overlap with another pattern.
-      if (!subscription.acknowledges) held.discard(isDuplicate);
+      // At an ActiveMQ, subscriptions to topics can overlap.
+      if (returnsOnUnsubscribe && isTopicDemand(subscription.destination))
+        for (const delivery of held.discard(isDuplicate)) this.acknowledge(delivery, out);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
-      if (this.#needsRenewal(subscription, nowMs)) this.#end(subscription, nowMs);
+      if (this.#needsRenewal(subscription, nowMs) || this.#mayBeginToConvert(subscription))
+        this.#end(subscription, nowMs);
       else if (held.bytes === 0) this.#busy.delete(subscription);
     }
     if (held.inFlight > 0 || subscription.state === 'open' || subscription.state === 'closing') return;
@@ -375,28 +402,34 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   /**
    * Whether another selector or prefetch would serve better. Notes the new prefetch. Only queues are renewed:
    *
-   * - At an ActiveMQ, a queue has been full for `sharedFullMs`, and shares its subscription or connection with others.
-   * - Elsewhere, the prefetch is below the wanted one. Either messages that are too large fill it, or it may grow
+   * - At an ActiveMQ, messages that are left there fill the prefetch. Or a queue has been full for `sharedFullMs`, and
+   *   shares its subscription or connection with others.
+   * - Elsewhere, the prefetch is below the wanted one. Either messages that are left there fill it, or it may grow
    *   (`growth`) to at least twice its size.
    */
   #needsRenewal(subscription: Subscription<M>, nowMs: number): boolean {
     const { destination, prefetch, wanted, held } = subscription;
     const { returnsOnUnsubscribe, memory, store } = this.#options;
     if (isTopicDemand(destination)) return false;
+    const mayGrow = returnsOnUnsubscribe ? prefetch < activeMqPrefetchMax : prefetch < wanted.prefetch;
+    if (mayGrow && held.leftCount >= prefetch && held.countedCause === null) {
+      this.#leftCounts.set(destination, held.leftCount * growth.factor);
+      return true;
+    }
     if (returnsOnUnsubscribe) {
       const isShared = wanted.isShared || hasWildcard(destination);
       return isShared && [...held.full.values()].some(({ sinceMs }) => nowMs - sinceMs >= sharedFullMs);
     }
-    if (prefetch >= wanted.prefetch) return false;
-    if (held.tooLargeCount >= prefetch && held.countedCause === null) {
-      this.#tooLargeCounts.set(destination, held.tooLargeCount * growth.factor);
-      return true;
-    }
-    if (held.storedInRow < prefetch * growth.rounds) return false;
+    if (!mayGrow || held.storedInRow < prefetch * growth.rounds) return false;
     const larger = Math.min(prefetch * growth.factor, fittingCount(subscription), store.countFree(destination));
     if (larger < prefetch * 2) return false;
     memory.prefetch.set(destination, larger);
     return true;
+  }
+
+  /** A subscription that should convert is renewed only when it has acknowledged all that it holds. */
+  #mayBeginToConvert({ destination, converts, held }: Subscription<M>): boolean {
+    return !converts && held.bytes === 0 && this.#wanted.get(destination)?.converts === true;
   }
 
   /**
@@ -451,6 +484,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #isWanted({ destination, selector, wanted }: Subscription<M>): boolean {
     const now = this.#wanted.get(destination);
     if (now === undefined || this.#selectorFor(destination, now) !== selector) return false;
+    if (now.durableName !== wanted.durableName) return false;
     return !this.#options.returnsOnUnsubscribe || now.prefetch < wanted.prefetch * 2;
   }
 
@@ -490,8 +524,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { memory, store, returnsOnUnsubscribe, nextConnection } = this.#options;
     const isPattern = returnsOnUnsubscribe && hasWildcard(destination);
     // A topic pattern at an ActiveMQ uses no ACKs. ActiveMQ accepts only one ACK for all copies of a message, so the
-    // other copies would keep their places in the prefetch for ever.
-    const acknowledges = !isPattern || !isTopicDemand(destination);
+    // other copies would keep their places in the prefetch for ever. A durable one needs ACKs, and treats copies as a
+    // queue pattern does.
+    const { converts, durableName } = wanted;
+    const acknowledges = !isPattern || !isTopicDemand(destination) || durableName !== undefined;
     const copies = isPattern && acknowledges ? new QueueCopies(this.#tooLargeCopies) : null;
     // Queues, topics and the patterns of each use separate connections. A topic pattern can fill its connection, and
     // the renewals of a queue pattern can retire its connection. A queue's message that ActiveMQ can't convert ends its
@@ -499,17 +535,21 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     // its messages keep their order.
     const group = (copies === null ? this.#count : [...this.#wanted.keys()].indexOf(destination)) % this.#groups;
     const kind = `${isTopicDemand(destination) ? 'topic' : 'queue'} ${isPattern ? 'patterns' : 'names'}`;
-    const key = wanted.isShared ? `${kind} ${group}` : destination;
+    const key = wanted.isShared ? `${kind} ${group}` : (durableName ?? destination);
     const connection = this.#connections.get(key) ?? nextConnection();
     let { prefetch } = wanted;
     // Further deliveries do no harm at an ActiveMQ, so only other brokers get a prefetch that is limited to the room.
-    if (returnsOnUnsubscribe) this.#connections.set(key, connection);
-    else {
+    const left = this.#leftCounts.get(destination) ?? 0;
+    if (returnsOnUnsubscribe) {
+      this.#connections.set(key, connection);
+      prefetch += Math.min(left, activeMqPrefetchMax);
+    } else {
       const room = Math.min(memory.prefetch.get(destination) ?? Infinity, store.countFree(destination));
-      prefetch = Math.min(prefetch, Math.max(1, room) + (this.#tooLargeCounts.get(destination) ?? 0));
+      prefetch = Math.min(prefetch, Math.max(1, room) + left);
     }
     const selector = this.#selectorFor(destination, wanted);
-    const subscription = { id: `fetch-${++this.#count}`, destination, selector, prefetch, acknowledges };
+    const id = `${this.#options.idPrefix}${++this.#count}`;
+    const subscription = { id, destination, selector, prefetch, acknowledges, converts, durableName };
     const held = new HeldMessages<M>(store);
     const received = { messages: 0, bytes: 0 };
     const opened: Subscription<M> = { ...subscription, wanted, connection, held, copies, received, state: 'open' };
@@ -536,7 +576,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 }
 
-function covers(name: string, queue: string): boolean {
+export function covers(name: string, queue: string): boolean {
   return name === queue || (hasWildcard(name) && DestinationPattern.parse(name)?.covers(queue) === true);
 }
 

@@ -74,6 +74,8 @@ export class BridgeBench {
       listed: ['/queue/q'],
       drains: [],
       replies: null,
+      exchanges: [],
+      recorded: null,
       filter: passAll,
       prefetch: 5,
       openedMs: ++this.#opened,
@@ -185,7 +187,7 @@ export class BridgeBench {
   #act(actions: readonly BridgeAction<Mail>[]): void {
     for (const action of actions) {
       if (action.type === 'toLink') this.near.step({ type: 'received', message: action.message });
-      else if (action.type !== 'subscribeToAdvisories') this.#orders.push(action);
+      else if ('connection' in action) this.#orders.push(action);
     }
   }
 }

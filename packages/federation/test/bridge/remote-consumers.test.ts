@@ -21,7 +21,7 @@ function consumerRemoved(value: number): Uint8Array {
 }
 
 t.test('a destination has demand from its first consumer on, until the last one leaves', (t) => {
-  const consumers = new RemoteConsumers(new Set([own]), new RemoteDurableSubscriptions());
+  const consumers = new RemoteConsumers(new Set([own]), new RemoteDurableSubscriptions(), 'own~');
   t.same(consumers.handleAdvisory(advisory, consumerAdded('orders', 1)), ['/queue/orders']);
   consumers.handleAdvisory(advisory, consumerAdded('orders', 2));
   // ActiveMQ announces all consumers again for a new listener.
@@ -34,7 +34,7 @@ t.test('a destination has demand from its first consumer on, until the last one 
 });
 
 t.test('the demand for a remote queue has selectors only if every consumer has a valid one', (t) => {
-  const consumers = new RemoteConsumers(new Set([own]), new RemoteDurableSubscriptions());
+  const consumers = new RemoteConsumers(new Set([own]), new RemoteDurableSubscriptions(), 'own~');
   const red = "convert_string_expressions:colour='red'";
   consumers.handleAdvisory(advisory, consumerAdded('a', 1, { selector: red }));
   t.same(consumers.demandFor('/queue/a')?.selectors, [red]);
@@ -44,7 +44,7 @@ t.test('the demand for a remote queue has selectors only if every consumer has a
 });
 
 t.test('advisories for browsers, for the bridge itself and of invalid form cause no demand', (t) => {
-  const consumers = new RemoteConsumers(new Set([own]), new RemoteDurableSubscriptions());
+  const consumers = new RemoteConsumers(new Set([own]), new RemoteDurableSubscriptions(), 'own~');
   t.same(consumers.handleAdvisory(advisory, consumerAdded('a,topic://b', 1)), ['/queue/a', '/topic/b']);
   t.same(consumers.handleAdvisory(advisory, consumerAdded('c', 2, { browser: true })), []);
   t.same(consumers.handleAdvisory(advisory, consumerAdded('c', 3, {}, own)), []);
@@ -70,7 +70,7 @@ t.test('advisories for browsers, for the bridge itself and of invalid form cause
 
 t.test('a durable subscription keeps the demand for its topic until it is deleted', (t) => {
   const durables = new RemoteDurableSubscriptions();
-  const consumers = new RemoteConsumers(new Set([own]), durables);
+  const consumers = new RemoteConsumers(new Set([own]), durables, 'own~');
   const topic = { destination: { '@class': 'ActiveMQTopic', string: 'prices' } };
   const [plain, durable] = [consumerAdded('', 1, topic), consumerAdded('', 2, { ...topic, subscriptionName: 'audit' })];
   consumers.handleAdvisory(advisory, plain);
@@ -79,7 +79,7 @@ t.test('a durable subscription keeps the demand for its topic until it is delete
   for (const value of [1, 2]) consumers.handleAdvisory(advisory, consumerRemoved(value));
   t.match(consumers.demandFor('/topic/prices'), { durable: true });
 
-  const later = new RemoteConsumers(new Set([own]), durables);
+  const later = new RemoteConsumers(new Set([own]), durables, 'own~');
   t.match(later.demandFor('/topic/prices'), { durable: true }, 'ActiveMQ does not announce it to a new connection');
   const deletion = { RemoveSubscriptionInfo: { commandId: 3, clientId: 'c', subscriptionName: 'audit' } };
   t.same(

@@ -1,11 +1,13 @@
 import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
-import type { Bridge, BridgeAction, RemoteEvent } from '@lockstep/federation';
+import type { Bridge, BridgeAction, DurableSubscription, RemoteEvent } from '@lockstep/federation';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import { allConsumerAdvisories } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { WakeTimer } from '../runner/wake-timer.ts';
+import { ActiveMqReplies } from './activemq-replies.ts';
+import type { ActiveMqRepliesPorts } from './activemq-replies.ts';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 import { disconnect, RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
@@ -15,6 +17,13 @@ const probe = 'advisories';
 /** An ActiveMQ that cannot load XStream closes the connection when it reads that subscription, without an ERROR. */
 const missingXStream =
   'at the subscription to its advisories; if this repeats, ActiveMQ probably lacks XStream: add `xstream.jar` and `jettison.jar` to its `lib` directory (Debian: libxstream-java, libjettison-java), and restart it';
+
+export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'replies'> {
+  /** null: the remote broker is not ActiveMQ. */
+  readonly replies: Pick<ActiveMqRepliesPorts, 'peer' | 'receives' | 'converts'> | null;
+  /** Performs the action `keepTopics`. `setRecorded` brings the result. */
+  readonly keepTopics: (topics: readonly string[]) => void;
+}
 
 /**
  * The connections of a link to a broker that speaks only STOMP. A `Bridge` translates between the link's protocol and
@@ -36,7 +45,7 @@ export class BridgeConnection implements LinkTransport {
   /** The connections for messages, by the number that the bridge has given them. */
   readonly #others = new Map<number, RemoteConnection>();
   readonly #bridge: Bridge<ForwardedMessage>;
-  readonly #ports: RemoteConnectionPorts;
+  readonly #ports: RemoteConnectionPorts & Pick<BridgeConnectionPorts, 'keepTopics'>;
   /**
    * Reports to the link. `lost` is the last call, and does not follow `close`. Its last argument would name a message
    * that has ended the connection, so it is always null here.
@@ -56,12 +65,21 @@ export class BridgeConnection implements LinkTransport {
   constructor(
     first: ClientConnection,
     bridge: Bridge<ForwardedMessage>,
-    ports: RemoteConnectionPorts,
+    ports: BridgeConnectionPorts,
     events: LinkTransportEvents,
   ) {
     this.#first = first;
     this.#bridge = bridge;
-    this.#ports = ports;
+    const replies =
+      ports.replies &&
+      new ActiveMqReplies({
+        ...ports.replies,
+        clock: ports.clock,
+        // The bridge does not know these connections, so they need no number.
+        connect: (report) => new RemoteConnection(0, this.#ports, report),
+        report: (event) => this.#handleEvent(event),
+      });
+    this.#ports = { ...ports, replies };
     this.#events = events;
     this.#timer = new WakeTimer(ports.clock, () => this.#scheduleTurn());
     first.listen({
@@ -81,6 +99,11 @@ export class BridgeConnection implements LinkTransport {
     this.#bridge.handleLinkMessage(message, this.#ports.clock.monotonicMs(), actions);
     this.#perform(actions);
     this.#scheduleTurn();
+  }
+
+  /** Tells the bridge the link's durable subscriptions, after the log has changed them. */
+  setRecorded(subscriptions: readonly DurableSubscription[]): void {
+    this.#handleEvent({ type: 'recorded', subscriptions });
   }
 
   /** Does nothing: messages are sent at the end of the turn. */
@@ -135,12 +158,16 @@ export class BridgeConnection implements LinkTransport {
     for (const action of actions) {
       if (action.type === 'toLink') this.#messagesForLink.push(action.message);
       else if (action.type === 'subscribeToAdvisories') this.#subscribeToAdvisories();
+      else if (action.type === 'keepTopics') this.#ports.keepTopics(action.topics);
+      else if (action.type === 'acknowledgeReply') this.#ports.replies?.acknowledge(action.delivery);
       else {
         const id = action.connection;
         // Only these actions can be the first of a connection. Any other one for an unknown number is for a closed
         // connection.
-        if (!this.#others.has(id) && ['send', 'begin', 'subscribe'].includes(action.type))
-          this.#others.set(id, new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event)));
+        if (!this.#others.has(id) && ['send', 'begin', 'subscribe'].includes(action.type)) {
+          const clientId = action.type === 'subscribe' ? action.subscription.durableName : undefined;
+          this.#others.set(id, new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event), clientId));
+        }
         this.#others.get(id)?.perform(action);
       }
     }
@@ -177,5 +204,6 @@ export class BridgeConnection implements LinkTransport {
     this.#timer.cancel();
     this.#bridge.end(isRequested, this.#ports.clock.monotonicMs());
     for (const connection of this.#others.values()) connection.end();
+    this.#ports.replies?.end();
   }
 }

@@ -16,13 +16,16 @@ import { openLinkConnection, heartBeatMs } from './link-transport.ts';
 import type { LinkWirePorts, EstablishedTransport, LinkTransportEvents } from './link-transport.ts';
 import { LinkedExchanges } from './linked-exchanges.ts';
 import { RabbitQueues } from './rabbit-queues.ts';
+import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 export interface LinkConnectorPorts extends LinkWirePorts {
   /** This logical broker's id. */
   readonly broker: string;
   readonly random: Random;
   /** Connects and logs in (`dialLink`). `address`: the only one to try. */
-  readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
+  readonly dial: (link: LinkSettings, address?: BrokerAddress, clientId?: string) => Promise<ClientConnection>;
+  /** The links' durable subscriptions at other products. */
+  readonly keeper: Pick<SubscriptionKeeper, 'recordedFor' | 'keepTopics' | 'obstacles'>;
   /** Returns what the link's bridge may read of this broker. `host`: the link's virtual host. */
   readonly storeOf: (link: string, host?: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
@@ -63,9 +66,10 @@ export class LinkConnector {
   /** Why the bridges leave messages where they are. */
   get obstacles(): readonly LinkObstacle[] {
     const nowMs = this.#ports.clock.monotonicMs();
-    return [...this.#bridged].flatMap(([link, { connection }]) =>
+    const ofBridges = [...this.#bridged].flatMap(([link, { connection }]) =>
       (connection?.bridge?.obstacles(nowMs) ?? []).map((obstacle) => ({ ...obstacle, link })),
     );
+    return [...ofBridges, ...this.#ports.keeper.obstacles];
   }
 
   /**
@@ -114,7 +118,7 @@ export class LinkConnector {
   }
 
   #openBridge(link: LinkSettings, client: ClientConnection, events: LinkTransportEvents): BridgeConnection {
-    const { broker, clock, dial, storeOf, now, checksInvariants } = this.#ports;
+    const { broker, clock, dial, storeOf, now, keeper, checksInvariants } = this.#ports;
     const state = this.#stateOf(link);
     const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
     const options = bridgeOptions(link, remote);
@@ -122,23 +126,29 @@ export class LinkConnector {
       ...options,
       broker,
       memory: state.memory,
+      recorded: keeper.recordedFor(link.name),
       store: storeOf(link.name, link.localHost),
       openedMs: now(),
       checksInvariants,
       sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,
     });
-    // `marks` makes the random ids by which an ActiveMQ's frames are told apart. `converts` asks it for map and object
-    // messages as JSON. A fetched message's `reply-to` keeps its name if it is `listed`, and a dead letter's original
-    // destination is believed only if the link `admits` it.
+    // `marks` makes the random ids by which an ActiveMQ's frames are told apart. A fetched message's `reply-to`
+    // keeps its name if it is `listed`, and a dead letter's original destination is believed only if the link `admits`
+    // it.
     const ports = {
       clock,
       // All further connections go to the address of the first one. The other addresses of the URI may belong to
       // brokers with other queues and consumers.
-      dial: async () => dial(link, client.broker),
+      dial: async (clientId?: string) => dial(link, client.broker, clientId),
       rabbit: options.product === 'rabbitmq' ? state.queues : null,
       marks: options.product === 'activemq' ? this.#ports.random : null,
       exchanges: new LinkedExchanges(link.exchanges ?? []),
-      converts: link.peer === 'activemq',
+      replies:
+        options.product === 'activemq'
+          ? { peer: options.peer, receives: link.duplex || link.drains.length > 0, converts: options.reportsConsumers }
+          : null,
+      keepTopics: (topics: readonly string[]) =>
+        keeper.keepTopics(link.name, topics, (recorded) => state.connection?.setRecorded(recorded)),
       listed: [...options.listed, ...link.drains],
       admits: (destination: string) => options.filter.passes(destination) || isDrained(link, destination),
     };
@@ -173,6 +183,7 @@ export async function dialLink(
   link: LinkSettings,
   ports: Pick<BrokerNodeOptions, 'network' | 'clock' | 'random' | 'links'>,
   only?: BrokerAddress,
+  clientId?: string,
 ): Promise<ClientConnection> {
   const { network, clock } = ports;
   // If present, it opens the link's connections through the protocols between TCP and STOMP.
@@ -185,6 +196,7 @@ export async function dialLink(
     login: link.login,
     passcode: link.passcode,
     ...(link.peer === 'lockstep' ? { headers: linkHeaders(link) } : {}),
+    ...(clientId === undefined ? {} : { headers: [['client-id', clientId] as const] }),
     ...(link.host === null ? {} : { host: link.host }),
     ...(dialOf === undefined ? {} : { dial: dialOf(link) }),
   };

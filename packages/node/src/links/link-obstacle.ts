@@ -20,6 +20,8 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
     return { isOutgoing: true, reason: `the other broker of link ${link} ${what} (${cause}): they stay here`, remedy };
   };
   const raiseLimit = 'raise `limits.bodyBytes` on all nodes and restart them';
+  const trustClass =
+    "give ActiveMQ the object's class, add its package to `org.apache.activemq.SERIALIZABLE_PACKAGES`, and restart it";
   const takeOut = `stop the link with \`lockstep pause ${link}\`, take them out of the queue at the other broker, and run \`lockstep resume ${link}\``;
   switch (kind) {
     case 'full':
@@ -34,6 +36,28 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
       );
     case 'missed':
       return incoming(`could not deliver messages of ${destination} here, because they are too large`, raiseLimit);
+    case 'unconvertible':
+      return incoming(
+        `leaves object messages of ${destination} at ActiveMQ, which cannot convert them to JSON`,
+        `${trustClass}; or ${takeOut}. The other messages pass`,
+      );
+    case 'no-body':
+      return incoming(`may have delivered a map or object message of ${destination} without its body`, trustClass);
+    case 'not-durable':
+      return incoming(
+        `has no durable subscription to ${destination} at the other broker, so durable subscribers here miss its messages while the link is down`,
+        "allow the link's user durable subscriptions there, or subscribe to fewer topics with a pattern. The link tries again by itself",
+      );
+    case 'not-deleted':
+      return incoming(
+        `has left a durable subscription to ${destination} at the other broker, where it collects messages`,
+        `delete it there. If the link is removed, then run \`lockstep links release ${link}\` to end this alarm`,
+      );
+    case 'no-reply-address':
+      return incoming(
+        'cannot bring the replies to some requests, because ActiveMQ has refused or ended their temporary destinations',
+        "ActiveMQ's log has the reason: the link's user must be allowed to create and read temporary destinations, and a reply must not be an object of an untrusted class",
+      );
     case 'unknown-destination':
       return incoming(
         `${isTopic(destination) ? `could not deliver messages of ${destination} here` : `leaves messages of ${destination} at the other broker`}, because their JMS property \`destination\` hides where they were sent`,

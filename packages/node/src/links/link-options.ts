@@ -18,7 +18,7 @@
  * In options and in a hello, `sends` and `takes` say whether that side sends and accepts messages. A *route* is one
  * broker's demand for one destination.
  */
-import { plainName } from '@lockstep/kernel';
+import { plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 import { bridgeWindowBytes } from '@lockstep/federation';
 import { LinkFilter } from '@lockstep/core';
 import type { BridgeOptions } from '@lockstep/federation';
@@ -110,12 +110,12 @@ function filterOf({ name, peer, include, exclude, statics }: LinkSettings): Link
  * The bridge announces its `listed` destinations to the link as demand of the remote broker. These are the static
  * queues, and also all of `include` if that broker does not report its consumers. `fetches`: the bridge subscribes
  * there for the demand here. `prefetch`: the most unacknowledged messages of a subscription. `replies`: the pattern of
- * the queues here that stand for reply queues there.
+ * the destinations here that stand for reply queues there.
  */
 export function bridgeOptions(
   link: LinkSettings,
   remote: ConnectedHeaders,
-): Omit<BridgeOptions<unknown>, 'broker' | 'memory' | 'store' | 'openedMs' | 'sizeOf'> {
+): Omit<BridgeOptions<unknown>, 'broker' | 'memory' | 'store' | 'openedMs' | 'sizeOf' | 'recorded'> {
   const { name, peer, duplex, include, statics, drains } = link;
   const reportsConsumers = peer === 'activemq';
   const product = productOf(link, remote);
@@ -130,7 +130,8 @@ export function bridgeOptions(
     filter: new LinkFilter(filterOf(link)),
     prefetch: link.inFlightMax,
     listed: reportsConsumers ? statics : [...new Set([...include, ...statics])],
-    replies: product === 'rabbitmq' ? replyQueuesOf(name) : null,
+    exchanges: (link.exchanges ?? []).map(({ pattern }) => pattern),
+    replies: { rabbitmq: replyQueuesOf(name), activemq: temporaryDestinationDemand, other: null }[product],
   };
 }
 
@@ -145,7 +146,10 @@ interface ConnectedHeaders {
  * of its session ids shows what it is. With `peer: activemq`, any other server counts as an ActiveMQ, except Artemis,
  * which is a different product.
  */
-function productOf({ peer }: LinkSettings, { server, session }: ConnectedHeaders): BridgeOptions<unknown>['product'] {
+export function productOf(
+  { peer }: LinkSettings,
+  { server, session }: ConnectedHeaders,
+): BridgeOptions<unknown>['product'] {
   if (server.includes('RabbitMQ') || (server === '' && /^session-[\w-]{22}$/.test(session))) return 'rabbitmq';
   return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }

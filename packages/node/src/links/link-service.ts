@@ -10,8 +10,10 @@ import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkCommandRequest, LinkOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
+import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
+const logIsBusy: LinkOutcome = { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
 const forgottenPause = `a restart resumes the link, because the broker stores pauses only from feature level ${featureLevels.pausedLinks} on: pause it again after the upgrade`;
 
 /**
@@ -30,8 +32,10 @@ export class LinkService {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
   readonly #connector: LinkConnector;
+  readonly #keeper: SubscriptionKeeper;
 
-  constructor(node: LinkedNode, links: NodeLinks, connector: LinkConnector) {
+  constructor(node: LinkedNode, links: NodeLinks, connector: LinkConnector, keeper: SubscriptionKeeper) {
+    this.#keeper = keeper;
     this.#node = node;
     this.#links = links;
     this.#connector = connector;
@@ -123,13 +127,18 @@ export class LinkService {
 
   /**
    * The cases, in order: a resume of a pause in the log, an unknown link, any other pause or resume, and a release.
-   * Only a link that is not `open`, which means up, can be released.
+   * Only a link that is not `open`, which means up, can be released. The release of a removed link also gives up its
+   * durable subscriptions at another product.
    */
   async #executeAsMaster(order: LinkCommandRequest): Promise<LinkOutcome> {
     const { type, link } = order;
     const known = this.local.find(({ name }) => name === link);
     // A paused link may have left the list, and would be paused again when it returns.
     if (type === 'resume' && this.#node.broker.replica.state.links.paused.has(link)) return this.#changePause(order);
+    if (type === 'release' && this.#keeper.leftBy(link).length > 0) {
+      if (!(await this.#keeper.forget(link))) return logIsBusy;
+      if (known === undefined) return { done: true };
+    }
     if (known === undefined) {
       const names = this.local.map(({ name }) => name);
       const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
@@ -141,7 +150,7 @@ export class LinkService {
       return { done: false, why: 'refused', reason };
     }
     if (this.#links.release(link)) return { done: true };
-    return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
+    return logIsBusy;
   }
 
   /** Writes the pause or its end to the log, or only to this node's memory while the feature level is too low. */

@@ -1,18 +1,21 @@
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
-import { absentLinks, MasterLinks } from '@lockstep/core';
+import { absentLinks, featureLevels, MasterLinks } from '@lockstep/core';
 import type { LocalStore } from '@lockstep/federation';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
+import { deleteSubscription } from './delete-subscription.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
+import type { LinkConnectorPorts } from './link-connector.ts';
 import { LinkService } from './link-service.ts';
 import { LinkListener } from './link-listener.ts';
 import type { LinkedNode } from './link-listener.ts';
 import { demandStepsPerTurn } from './link-transport.ts';
 import { NodeLinks } from './node-links.ts';
 import { RenewalPacer } from './renewal-pacer.ts';
+import { SubscriptionKeeper } from './subscription-keeper.ts';
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {
@@ -40,6 +43,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { demandBytesMax } = nodeLimits(options.limits);
   // Spreads large announcements and lost connections of all links over turns of the event loop.
   const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
+  const dial: LinkConnectorPorts['dial'] = (link, address, clientId) => dialLink(link, options, address, clientId);
+  const keeper = createKeeper(node, dial);
   const connector = new LinkConnector({
     demandTurns,
     demandBytesMax,
@@ -47,7 +52,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     clock,
     // For the random *marks* in the ids of subscriptions, by which the frames of an ActiveMQ are told apart.
     random: options.random.fork('link marks'),
-    dial: (link, address) => dialLink(link, options, address),
+    dial,
+    keeper,
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
     checksInvariants,
@@ -93,6 +99,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     },
     dial: (link) => connector.connect(link),
     bridges: connector,
+    keeper,
     // An *advisory* is a message that tells clients of an event, here that a link has started or stopped.
     advise: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
     // The id that this broker has given to the message with that number in another broker's series.
@@ -106,9 +113,25 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   return {
     nodeLinks: links,
     linkListener: new LinkListener(node, links),
-    links: new LinkService(node, links, connector),
+    links: new LinkService(node, links, connector, keeper),
     backlogs: new BacklogService(node, links),
   };
+}
+
+function createKeeper(
+  { options, broker, log, work }: LinkedNode,
+  dial: LinkConnectorPorts['dial'],
+): SubscriptionKeeper {
+  const { clock } = options;
+  return new SubscriptionKeeper(options.links?.settings ?? [], {
+    broker: options.broker,
+    clock,
+    random: options.random.fork('kept subscriptions'),
+    records: () => (log.level < featureLevels.keptSubscriptions ? null : broker.replica.state.links.keptSubscriptions),
+    // A number means that the entry is applied.
+    record: async (one) => typeof (await work.proposeAndWait((admin) => admin.keepSubscription(one))) === 'number',
+    delete: (link, subscription) => deleteSubscription(link, subscription, { dial, clock }),
+  });
 }
 
 /**

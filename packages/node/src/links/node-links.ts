@@ -38,6 +38,7 @@ import { openLinkConnection } from './link-transport.ts';
 import { HostTransport } from './host-transport.ts';
 import { IncomingNames } from './incoming-names.ts';
 import type { IncomingNamesPorts } from './incoming-names.ts';
+import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 /** The public members of `MasterLinks`, so that a test can replace it. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
@@ -65,6 +66,8 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
   readonly bridges: Pick<LinkConnector, 'admits' | 'obstacles'>;
+  /** Looks after the links' durable subscriptions at other products while the links are open. */
+  readonly keeper: Pick<SubscriptionKeeper, 'begin' | 'end' | 'setLinks'>;
   readonly advise: (advisoryEvent: AdvisoryEvent) => void;
   /** The id that this broker has given to the message with that number in another broker's *series* of numbers. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
@@ -290,6 +293,7 @@ export class NodeLinks implements ConnectionPort {
     const { removed, renewed, restartsAll } = compareLinks(this.#settings, settings);
     const before = this.#settings;
     this.#settings = byName(settings);
+    this.#ports.keeper.setLinks(settings);
     const links = this.#links;
     if (links === null) return this.#ports.wake();
     if (restartsAll) return this.#restart('the configuration has changed');
@@ -369,6 +373,7 @@ export class NodeLinks implements ConnectionPort {
     this.#links = null;
     this.#isOpening = false;
     this.#logger.reset();
+    this.#ports.keeper.end();
   }
 
   /** Pauses or resumes a link without the log. Call it on every member, because any of them may become the master. */
@@ -463,6 +468,7 @@ export class NodeLinks implements ConnectionPort {
     this.#links = this.#ports.open(networkOptions(settings), this);
     this.#isOpening = this.#links === null;
     if (this.#links === null) return this.#turnTimer.schedule(openRetryMs);
+    this.#ports.keeper.begin();
     this.#reconnectTimer = this.#ports.clock.setTimer(reconnectTimeMs, () => {
       this.#logger.endReconnectTime();
       this.#ports.wake();

@@ -2,16 +2,23 @@ import { crc32 } from 'node:zlib';
 
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
-import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
-import { isTopic } from '@lockstep/kernel';
+import type {
+  ConnectionAction,
+  ConnectionFault,
+  RemoteDelivery,
+  RemoteEvent,
+  RemoteSubscription,
+} from '@lockstep/federation';
+import { isTemporary } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
-import { readRelayedMessage, sendRelayedMessage } from '@lockstep/stomp-server';
+import { readRelayedMessage, replyToOf, sendRelayedMessage } from '@lockstep/stomp-server';
 import { StompError } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { ActiveMqParser } from './activemq-parser.ts';
+import type { ActiveMqReplies } from './activemq-replies.ts';
 import type { LinkedExchange } from './link-settings.ts';
 import { topicOfFetched } from './linked-exchanges.ts';
 import type { LinkedExchanges } from './linked-exchanges.ts';
@@ -26,13 +33,15 @@ const probeId = 'probe';
 const subscriptionPriority = -5;
 /** Names the brokers that have forwarded the message. */
 const pathHeader = 'lockstep-path';
+/** The two forms of ActiveMQ's error for a reply whose requester has gone. The first is only the destination. */
+const deletedTemporary = /^temp-(?:queue|topic):\/\/\S*$|^The destination temp-\S* does not exist/;
 
 type Action = ConnectionAction<ForwardedMessage>;
 
 export interface RemoteConnectionPorts {
   readonly clock: Clock;
   /** Opens another connection to the same address. Rejects with an error whose message is for operators. */
-  readonly dial: () => Promise<ClientConnection>;
+  readonly dial: (clientId?: string) => Promise<ClientConnection>;
   /**
    * Translates destinations and `reply-to` to RabbitMQ's addresses and back, and learns from its errors which address a
    * queue needs. null: the remote broker is not RabbitMQ.
@@ -49,11 +58,22 @@ export interface RemoteConnectionPorts {
   readonly listed: readonly string[];
   /** Whether the link's settings admit messages for this queue or topic. */
   readonly admits: (destination: string) => boolean;
-  /**
-   * The remote broker is an ActiveMQ that can send map and object messages as JSON. It omits their content unless the
-   * subscription asks for that.
-   */
-  readonly converts: boolean;
+  /** Translates temporary destinations; null: the remote broker is not ActiveMQ. */
+  readonly replies: ActiveMqReplies | null;
+}
+
+/**
+ * The headers that name a durable subscription in SUBSCRIBE, and delete it in UNSUBSCRIBE. ActiveMQ also needs the name
+ * as the connection's `client-id`. RabbitMQ's queue begins like those that it names itself, to match the same
+ * permissions.
+ */
+export function durableHeaders(name: string, isRabbit: boolean): readonly [string, string][] {
+  if (!isRabbit) return [['activemq.subscriptionName', name]];
+  return [
+    ['durable', 'true'],
+    ['auto-delete', 'false'],
+    ['x-queue-name', `stomp-subscription-${name}`],
+  ];
 }
 
 /**
@@ -76,8 +96,12 @@ export class RemoteConnection {
   readonly #mark: string;
   /** Null until the connection is open. */
   #client: ClientConnection | null = null;
-  /** Actions that wait until the connection is open. */
+  /** Actions that wait until the connection is open, or until the first of them has its reply address. */
   readonly #early: Action[] = [];
+  /** The id of the connection's durable subscription; null: it has none. */
+  #durable: string | null = null;
+  /** The subscriptions that only browse. */
+  readonly #browsers = new Set<string>();
   /** A destination keeps its address while the connection lasts. */
   readonly #addresses = new Map<string, string>();
   /** Subscriptions whose SUBSCRIBE has no reply yet. */
@@ -89,12 +113,17 @@ export class RemoteConnection {
   /** The connection is lost, or `end` was called. Nothing is performed or reported any more. */
   #isOver = false;
 
-  constructor(id: number, ports: RemoteConnectionPorts, report: (event: RemoteEvent<ForwardedMessage>) => void) {
+  constructor(
+    id: number,
+    ports: RemoteConnectionPorts,
+    report: (event: RemoteEvent<ForwardedMessage>) => void,
+    clientId?: string,
+  ) {
     this.#id = id;
     this.#ports = ports;
     this.#report = report;
     this.#mark = ports.marks === null ? '' : `.${Buffer.from(ports.marks.bytes(12)).toString('base64url')}`;
-    ports.dial().then(
+    ports.dial(clientId).then(
       (client) => this.#open(client),
       (error: unknown) => this.#lose(error instanceof Error ? error.message : String(error), 'destination'),
     );
@@ -104,6 +133,10 @@ export class RemoteConnection {
     const client = this.#client;
     if (this.#isOver) return;
     if (client === null) return void this.#early.push(action);
+    const isFirst = this.#early.length === 0;
+    // The addresses of later requests are created meanwhile.
+    const isReady = action.type !== 'send' || this.#prepareReplies(action.message, isFirst);
+    if (!(isFirst && isReady) && action.type !== 'destroy') return void this.#early.push(action);
     switch (action.type) {
       case 'send':
         this.#send(client, action);
@@ -121,6 +154,7 @@ export class RemoteConnection {
         this.#subscribe(client, action.subscription);
         break;
       case 'unsubscribe':
+        this.#browsers.delete(action.subscription);
         client.write('UNSUBSCRIBE', [['id', action.subscription + this.#mark]]);
         break;
       case 'acknowledge':
@@ -160,11 +194,23 @@ export class RemoteConnection {
     this.#client = client;
     if (this.#mark !== '') client.replaceParser(new ActiveMqParser(this.#mark, () => this.#probe(client)));
     this.#report({ type: 'opened', session: client.connectedHeader('session') });
-    for (const action of this.#early.splice(0)) this.perform(action);
+    this.#performEarly();
     client.listen({
       frame: (frame) => this.#handleFrame(frame),
       closed: ({ message, cause }) => this.#lose(message, cause instanceof StompError ? 'unreadable' : 'unknown'),
     });
+  }
+
+  #performEarly(): void {
+    for (const action of this.#early.splice(0)) this.perform(action);
+  }
+
+  /** False: the message must wait for its reply address. `continues`: the waiting actions are then performed. */
+  #prepareReplies(message: ForwardedMessage, continues: boolean): boolean {
+    const { replies } = this.#ports;
+    const replyTo = replies && replyToOf(message);
+    if (replyTo === null || !isTemporary(replyTo)) return true;
+    return replies!.prepare(replyTo, () => (continues ? this.#performEarly() : undefined));
   }
 
   /** Makes ActiveMQ send a frame, which shows `ActiveMqParser` where the previous one has ended. */
@@ -192,17 +238,25 @@ export class RemoteConnection {
       else if (id !== probeId) this.#report({ type: 'receipt', connection: this.#id, id });
       return;
     }
-    const { rabbit, clock } = this.#ports;
+    const { rabbit, replies, clock } = this.#ports;
     const reason = toClientError(frame).message;
-    // The frame is an error. If it answers a SUBSCRIBE, only that subscription fails; any other ends the connection.
-    if (isSubscription) this.#report({ type: 'refused', subscription: id, reason });
-    else this.#lose(reason, rabbit?.learnFromError(reason, clock.monotonicMs()) ?? 'unknown');
+    // The frame is an error. If it answers a SUBSCRIBE, only that subscription fails.
+    if (isSubscription) return this.#report({ type: 'refused', subscription: id, reason });
+    // Nobody can ever get this reply, so it counts as sent.
+    if (replies !== null && deletedTemporary.test(frame.header('message') ?? ''))
+      return id === '' ? undefined : this.#report({ type: 'receipt', connection: this.#id, id });
+    // RabbitMQ's errors name no receipt, but a durable subscription is alone on its connection.
+    if (rabbit !== null && this.#durable !== null && this.#unconfirmed.has(this.#durable))
+      this.#report({ type: 'refused', subscription: this.#durable, reason });
+    this.#lose(reason, rabbit?.learnFromError(reason, clock.monotonicMs()) ?? 'unknown');
   }
 
   #receive(frame: Frame): void {
-    const { rabbit, listed, clock, admits } = this.#ports;
+    const { rabbit, replies, listed, clock, admits } = this.#ports;
     const id = frame.header('message-id') ?? '';
     const subscription = this.#idIn(frame, 'subscription');
+    if (this.#browsers.has(subscription) && frame.header('browser') === 'end')
+      return this.#report({ type: 'browsed', subscription });
     const destination = frame.header('destination') ?? '';
     const exchange = this.#exchanges.get(subscription);
     const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
@@ -212,7 +266,13 @@ export class RemoteConnection {
     // `path` lists the brokers that the message has passed. `origin` and `to` number a topic's message for its
     // receivers, and the bridge fills them in.
     const message = {
-      ...readRelayedMessage(frame, clock.wallMs(), localReplyTo, mayReach),
+      ...readRelayedMessage(
+        frame,
+        clock.wallMs(),
+        localReplyTo,
+        mayReach,
+        replies && ((replyTo) => replies.localReplyTo(replyTo)),
+      ),
       destination: exchange === undefined ? destination : topicOfFetched(exchange, destination),
       path: frame.header(pathHeader)?.split(',') ?? [],
       origin: '',
@@ -230,23 +290,30 @@ export class RemoteConnection {
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
       message,
       bytes: message.headerBlock.length + message.body.length,
+      content: replies === null ? undefined : contentOf(frame),
+      isCopy: replies !== null && frame.header('original-destination') !== undefined,
     };
     this.#report({ type: 'message', delivery });
   }
 
   #send(client: ClientConnection, action: Extract<Action, { type: 'send' }>): void {
     const { message, receipt, transaction } = action;
-    const { rabbit, exchanges, clock } = this.#ports;
+    const { rabbit, replies, exchanges, clock } = this.#ports;
+    const replyTo = replies && replyToOf(message);
     const headers: [string, string][] = [[pathHeader, message.path.join(',')]];
     if (transaction !== null) headers.push(['transaction', transaction]);
     sendRelayedMessage(client, message, {
-      destination: exchanges.addressOf(message.destination) ?? this.#addressOf(message.destination),
+      destination:
+        exchanges.addressOf(message.destination) ??
+        replies?.remoteNameOf(message.destination) ??
+        this.#addressOf(message.destination),
       receipt,
       // Persistent if this broker has stored the message, unless its sender has asked for no persistence.
       persistent: action.isPersistent && action.message.attributes?.persistence !== 'no',
       headers,
       nowMs: clock.wallMs(),
       rabbitReplyTo: rabbit && ((replyTo) => rabbit.remoteReplyTo(replyTo)),
+      replyAddress: replyTo === null ? null : replies!.addressOf(replyTo),
     });
   }
 
@@ -256,7 +323,7 @@ export class RemoteConnection {
    */
   #subscribe(
     client: ClientConnection,
-    { id, destination, selector, prefetch, acknowledges }: RemoteSubscription,
+    { id, destination, selector, prefetch, acknowledges, converts, durableName, browses }: RemoteSubscription,
   ): void {
     const exchange = this.#ports.exchanges.find(destination);
     if (exchange !== undefined) this.#exchanges.set(id, exchange);
@@ -270,13 +337,19 @@ export class RemoteConnection {
       ['x-priority', String(subscriptionPriority)],
     ];
     if (selector !== null) headers.push(['selector', selector]);
-    // ActiveMQ ends the connection at an object whose class it does not trust. A queue keeps that message. All topics
-    // of the connection would lose messages, so a topic asks for no conversion.
-    if (this.#ports.converts && !isTopic(destination)) headers.push(['transformation', 'jms-json']);
+    if (converts) headers.push(['transformation', 'jms-json']);
+    if (durableName !== undefined) {
+      headers.push(...durableHeaders(durableName, this.#ports.rabbit !== null));
+      this.#durable = id;
+    }
+    if (browses === true) {
+      headers.push(['browser', 'true']);
+      this.#browsers.add(id);
+    }
     // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
     // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
-    // so it requests no receipt.
-    if (!hasWildcard(destination)) {
+    // so it requests no receipt, unless it is durable: the bridge must learn whether that is allowed.
+    if (durableName !== undefined || (!hasWildcard(destination) && browses !== true)) {
       headers.push(['receipt', id + this.#mark]);
       this.#unconfirmed.add(id);
     }
@@ -303,6 +376,12 @@ export class RemoteConnection {
     this.#client?.destroy();
     this.#report({ type: 'closed', connection: this.#id, reason, fault });
   }
+}
+
+/** For a MESSAGE from ActiveMQ, which gives only a bytes message a `content-length`. */
+function contentOf(frame: Frame): RemoteDelivery<unknown>['content'] {
+  if (frame.body.length === 0) return frame.hasContentLength ? undefined : 'missing';
+  return /^jms-(?:map|object)-json$/.test(frame.header('transformation') ?? '') ? 'converted' : undefined;
 }
 
 /**

@@ -138,6 +138,7 @@ class Bench {
     this.links = new NodeLinks(settings, {
       checksInvariants: true,
       bridges: { admits: () => true, obstacles: [] },
+      keeper: { begin() {}, end() {}, setLinks() {} },
       broker: 'paris',
       clock: frozenClock,
       demandTurns,

@@ -56,9 +56,9 @@ export class LinkDialler {
     this.#lookups = lookups;
   }
 
-  /** Applies to new connections. */
+  /** Applies to new connections. A removed link keeps its entry, to delete its subscriptions at the other broker. */
   renew(trust: LinkTrust): void {
-    this.#trust = trust;
+    this.#trust = new Map([...this.#trust, ...trust]);
   }
 
   readonly dialOf = ({ name }: LinkSettings): Dial => {

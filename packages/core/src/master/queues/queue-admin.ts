@@ -1,6 +1,8 @@
 import { defaultHost } from '@lockstep/kernel';
 import type { LogPosition, Steps } from '@lockstep/kernel';
+import type { KeptSubscription } from '../../links/kept-subscription.ts';
 import {
+  keepSubscriptionCommand,
   pauseLinkCommand,
   writeForgetQueue,
   writeMoveMessages,
@@ -308,6 +310,12 @@ export class QueueAdmin {
   /** Pauses a link under any master, or (`on` false) resumes it. Needs the feature `pausedLinks`. */
   pauseLink(link: string, on: boolean): ProposedAdminWork | null {
     const through = this.#context.proposer.propose([pauseLinkCommand(link, on)]);
+    return through === null ? null : { messages: 0, through };
+  }
+
+  /** Records a link's durable subscription at another product. Needs the feature `keptSubscriptions`. */
+  keepSubscription(subscription: KeptSubscription): ProposedAdminWork | null {
+    const through = this.#context.proposer.propose([keepSubscriptionCommand(subscription)]);
     return through === null ? null : { messages: 0, through };
   }
 

@@ -73,6 +73,8 @@ export const commandType = {
   decideBranch: 201,
   /** A message of a committed branch: its position, that of the message's record, and an `enqueue`. Needs feature level 11. */
   branchSend: 202,
+  /** A `KeptSubscription`. Needs feature level 11. */
+  keepSubscription: 210,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

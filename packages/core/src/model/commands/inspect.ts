@@ -55,6 +55,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.hostRemoved]: 'care',
   [commandType.forgetIds]: 'care',
   [commandType.pauseLink]: 'care',
+  [commandType.keepSubscription]: 'care',
   [commandType.idHashing]: 'care',
   [commandType.forgetHashedIds]: 'care',
   [commandType.link]: 'link',

@@ -1,4 +1,6 @@
 import { ByteReader, encodeText } from '@lockstep/kernel';
+import { writeKeptSubscription } from '../../links/kept-subscription.ts';
+import type { KeptSubscription } from '../../links/kept-subscription.ts';
 import type { Message } from '../effects.ts';
 import { persistentAttributes } from '../attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -38,6 +40,15 @@ export function pauseLinkCommand(link: string, on: boolean): Uint8Array {
   out.byte(commandType.pauseLink);
   out.byte(on ? 1 : 0);
   out.prefixed(encodeText(link));
+  return out.view(0, out.length);
+}
+
+/** Returns the command that records a link's durable subscription at another product, or its new state. */
+export function keepSubscriptionCommand(subscription: KeptSubscription): Uint8Array {
+  const out = new ByteWriter(0);
+  out.byte(commandVersion);
+  out.byte(commandType.keepSubscription);
+  writeKeptSubscription(out, subscription);
   return out.view(0, out.length);
 }
 

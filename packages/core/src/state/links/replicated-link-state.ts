@@ -9,6 +9,7 @@ import {
   temporaryDestinationDemand,
 } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+import type { KeptSubscription } from '../../links/kept-subscription.ts';
 import type { ForwardingTarget, TopicCopy } from '../../links/forwarded-message.ts';
 import type { Founding } from '../../links/founding.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
@@ -151,6 +152,8 @@ export class ReplicatedLinkState {
   readonly endedTopics: Set<string> = new Set();
   /** The links that operators have paused. The set is replaced and never changed, so a reader can notice a change. */
   paused: ReadonlySet<string> = new Set();
+  /** The links' durable subscriptions at other products, by name, the oldest first. */
+  readonly keptSubscriptions: Map<string, KeptSubscription> = new Map();
   /** The number of `interests`. Only `setInterest` may change these, so that the count stays right. */
   #interestCount = 0;
   /** Number of interests that were set since this process began. Not part of the replicated state. */
@@ -224,6 +227,11 @@ export class ReplicatedLinkState {
     if (isPaused) paused.add(link);
     else paused.delete(link);
     this.paused = paused;
+  }
+
+  setKeptSubscription(subscription: KeptSubscription): void {
+    if (subscription.state === 'deleted') this.keptSubscriptions.delete(subscription.name);
+    else this.keptSubscriptions.set(subscription.name, subscription);
   }
 
   /** Notes that a message of the group, or for the exclusive consumer, was bound to the link. */

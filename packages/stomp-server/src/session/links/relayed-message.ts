@@ -36,6 +36,8 @@ const expiration = new HeaderSearch('expiration');
  * broker. The header is restored if the message returns.
  */
 const savedReplyToHeader = 'lockstep-reply-to';
+/** Repeats the `reply-to` that the link has put in place of the saved one. Any other value is a later sender's own. */
+const replyAddressHeader = 'lockstep-reply-address';
 /** Preserves a message's time of expiry while the message is at RabbitMQ, which knows only lifetimes. */
 const savedExpiryHeader = 'lockstep-expires';
 /**
@@ -48,7 +50,7 @@ const savedOriginHeader = 'lockstep-original-destination';
  * ActiveMQ's temporary destinations have the same prefixes as Lockstep's, but only ActiveMQ's have colons in their
  * names.
  */
-function isLockstepTemporary(name: string): boolean {
+export function isLockstepTemporary(name: string): boolean {
   return isTemporary(name) && /^[\w.-]+$/.test(bareName(name));
 }
 
@@ -80,13 +82,14 @@ const rabbitLifetimeMsMax = 315_360_000_000;
  * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
  * translates RabbitMQ's `reply-to`; null: the other broker is not RabbitMQ. `mayReach`: whether the link may bring
  * messages to a destination. That check is needed because a sender at the other broker can claim any origin for a dead
- * letter, and a retry would move the message to that origin.
+ * letter, and a retry would move the message to that origin. `activeMqReplyTo` translates ActiveMQ's `reply-to`.
  */
 export function readRelayedMessage(
   frame: Frame,
   nowMs: number,
   rabbitReplyTo: ((replyTo: string) => string) | null,
   mayReach: (destination: string) => boolean,
+  activeMqReplyTo: ((replyTo: string) => string) | null,
 ): RelayedMessage {
   const claimed = deadLetterOf(frame);
   const deadLetter = claimed !== null && mayReach(claimed.originalDestination) ? claimed : null;
@@ -98,7 +101,7 @@ export function readRelayedMessage(
   return {
     timestampMs: (isInSeconds ? timestamp * 1000 : timestamp) || nowMs,
     envelope: envelopeOfVersion(frame.version, frame.hasContentLength),
-    headerBlock: restoreHeaders(frame, rabbitReplyTo, origin),
+    headerBlock: restoreHeaders(frame, isRabbit, rabbitReplyTo ?? activeMqReplyTo, origin),
     body: frame.body,
     attributes: readRelayedAttributes(frame, isRabbit, nowMs),
     deadLetter,
@@ -115,7 +118,8 @@ function numberIn(frame: Frame, name: string): number {
 /** `origin`: the value of `original-destination` as an ordinary header. */
 function restoreHeaders(
   frame: Frame,
-  rabbitReplyTo: ((replyTo: string) => string) | null,
+  isRabbit: boolean,
+  localReplyTo: ((replyTo: string) => string) | null,
   origin: string | undefined,
 ): Uint8Array {
   const { version } = frame;
@@ -132,12 +136,13 @@ function restoreHeaders(
   };
   add('original-destination', origin);
   const written = frame.header('reply-to');
-  const translated = written === undefined ? frame.header(savedReplyToHeader) : (rabbitReplyTo?.(written) ?? written);
+  const isSaved = written === undefined || written === frame.header(replyAddressHeader);
+  const translated = isSaved ? frame.header(savedReplyToHeader) : (localReplyTo?.(written) ?? written);
   if (translated !== written) {
     block = removeAll(replyTo, block, version);
     add('reply-to', translated);
   }
-  if (rabbitReplyTo !== null) for (const { name, kept } of rabbitHeaders) add(name, frame.header(kept));
+  if (isRabbit) for (const { name, kept } of rabbitHeaders) add(name, frame.header(kept));
   return lines.length === 0 ? block : Buffer.concat([block, ...lines]);
 }
 
@@ -220,6 +225,13 @@ export interface RelayOptions {
    * Translates `reply-to` for RabbitMQ, to null if it accepts no such value. null: the other broker is not RabbitMQ.
    */
   readonly rabbitReplyTo: ((replyTo: string) => string | null) | null;
+  /** The destination at the other broker that stands for the message's temporary `reply-to`; null: there is none. */
+  readonly replyAddress: string | null;
+}
+
+/** null: the message has no `reply-to`. */
+export function replyToOf({ headerBlock, envelope }: RelayedMessage): string | null {
+  return replyTo.valueIn(headerBlock, versionOf(envelope));
 }
 
 /** A connection to another broker. `stored`: header lines that are escaped for `version`, and follow the other headers. */
@@ -259,7 +271,11 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
     block = removeAll(ownOrigin, block, version);
   }
   const written = replyTo.valueIn(block, version);
-  if (written !== null) {
+  const { replyAddress } = options;
+  if (written !== null && replyAddress !== null) {
+    headers.push(['reply-to', replyAddress], [replyAddressHeader, replyAddress], [savedReplyToHeader, written]);
+    block = removeAll(replyTo, block, version);
+  } else if (written !== null) {
     const translated = isLockstepTemporary(written) ? null : rabbitReplyTo === null ? written : rabbitReplyTo(written);
     if (translated !== written) {
       headers.push(translated === null ? [savedReplyToHeader, written] : ['reply-to', translated]);

@@ -1,0 +1,465 @@
+import { DestinationPattern, hasWildcard, isComposite, isTopicDemand, LinkCredit, LinkFilter } from '@lockstep/core';
+import type { LinkMessage } from '@lockstep/core';
+import { homeBrokerOf, isTemporary } from '@lockstep/kernel';
+
+import { RecentIds } from './bridge-memory.ts';
+import type {
+  BridgeAction,
+  BridgedMessage,
+  BridgeObstacle,
+  BridgeOptions,
+  ConnectionFault,
+  RemoteDelivery,
+  RemoteEvent,
+  RemoteSubscription,
+} from './bridge-types.ts';
+import { DurableTopics } from './durable-topics.ts';
+import { FetchedMessages } from './fetched-messages.ts';
+import type { TransferOutcome } from './fetched-messages.ts';
+import { removeCovered } from './local-demand-view.ts';
+import type { LocalDemandView } from './local-demand-view.ts';
+import { bodyKeyOf, MessageBodies } from './message-bodies.ts';
+import type { BodyFinder } from './message-bodies.ts';
+import { QueueBrowser } from './queue-browser.ts';
+import { TopicNumbers } from './remote-demand-view.ts';
+import { RemoteSubscriptions } from './remote-subscriptions.ts';
+import type { WantedSubscription } from './remote-subscriptions.ts';
+import { TopicTwins } from './topic-twins.ts';
+
+/** How long an obstacle is reported that has concerned a single message. */
+const reportedMs = 60_000;
+/**
+ * At an ActiveMQ, an ordinary subscription continues this long beside its durable successor, so that the messages on
+ * their way arrive. RabbitMQ has no message ids by which the link could drop the second copies.
+ */
+const overlapMs = 1000;
+
+/**
+ * The half of a `Bridge` that fetches messages from another product. It decides from the demand here what to subscribe
+ * to, and gives the link each message that arrives.
+ *
+ * Only a subscription that *converts* gets the bodies of an ActiveMQ's map and object messages, and ActiveMQ ends its
+ * connection at an object whose class it does not trust. Each kind of subscription has its own way past such an object:
+ *
+ *   queue            It converts until its connection fails. From then on, `QueueBrowser` gets each missing body.
+ *   durable topic    It converts from the first missing body until its connection fails (`DurableTopics.judge`).
+ *   other topic      It never converts, and `TopicTwins` gets the missing bodies.
+ */
+export class RemoteFetches<M extends BridgedMessage> {
+  readonly #options: BridgeOptions<M>;
+  readonly #localDemand: LocalDemandView;
+  readonly #fetchedMessages: FetchedMessages<M>;
+  /** A topic can have a subscription in each of these two for a while. */
+  readonly #ordinary: RemoteSubscriptions<M>;
+  readonly #durable: RemoteSubscriptions<M>;
+  readonly #durableTopics: DurableTopics;
+  readonly #bodies = new MessageBodies<M>();
+  readonly #browser: QueueBrowser<M>;
+  readonly #twins: TopicTwins<M>;
+  /** Whether the remote broker is an ActiveMQ that can convert. It needs the same library to report its consumers. */
+  readonly #canConvert: boolean;
+  /** The names and patterns of the queues whose subscriptions do not convert any more. */
+  readonly #browsedQueues = new Set<string>();
+  /** How many queue messages the link allows the bridge to give it. */
+  readonly #credit = new LinkCredit();
+  /** Passes the queues of `drains`, whose messages need no credit; null: there are none. */
+  readonly #drained: LinkFilter | null;
+  readonly #topicNumbers: TopicNumbers;
+  /** The transferred messages of ActiveMQ's topics, each with its `#sourceOf`. Subscriptions can overlap. */
+  readonly #topicTransfers = new RecentIds();
+  /** The obstacles that have concerned single messages, by kind and destination. */
+  readonly #reports = new Map<string, { readonly obstacle: BridgeObstacle; readonly untilMs: number }>();
+  /** The names and patterns that `#ordinary` should have. */
+  #ordinaryNames: ReadonlySet<string> = new Set();
+  /** The topics of the last `keepTopics`, as one text; null: there was none. */
+  #keptTopics: string | null = null;
+  /** When `flush` must work out the wanted subscriptions again. */
+  #updateMs = 0;
+
+  constructor(options: BridgeOptions<M>, localDemand: LocalDemandView, nextConnection: () => number) {
+    const { peer, link, openedMs, drains, memory, store, recorded } = options;
+    const { unconvertible } = memory;
+    const isActiveMq = options.product === 'activemq';
+    this.#options = options;
+    this.#localDemand = localDemand;
+    this.#canConvert = isActiveMq && options.reportsConsumers;
+    this.#fetchedMessages = new FetchedMessages(peer, link, openedMs);
+    this.#drained = drains.length === 0 ? null : new LinkFilter({ include: drains, exclude: [] });
+    this.#topicNumbers = new TopicNumbers(openedMs);
+    this.#durableTopics = new DurableTopics({ recorded, overlapMs: isActiveMq ? overlapMs : 0, unconvertible });
+    this.#browser = new QueueBrowser(unconvertible, nextConnection);
+    this.#twins = new TopicTwins(memory.convertedTopics, nextConnection);
+    const common = {
+      returnsOnUnsubscribe: isActiveMq,
+      store,
+      nextConnection,
+      transfer: this.#transfer.bind(this),
+      isDuplicate: (delivery: RemoteDelivery<M>): boolean => {
+        const source = this.#topicTransfers.sourceOf(idOf(delivery));
+        return source !== undefined && source !== this.#sourceOf(delivery);
+      },
+    };
+    this.#ordinary = new RemoteSubscriptions({ ...common, idPrefix: 'fetch-', memory });
+    // The memory is about queues, so that of the durable subscriptions stays empty.
+    const noQueues = { full: new Map(), prefetch: new Map(), stopped: new Map() };
+    this.#durable = new RemoteSubscriptions({ ...common, idPrefix: 'durable-', memory: noQueues });
+  }
+
+  /** Whether messages may arrive over this link. */
+  get receives(): boolean {
+    const { fetches, drains } = this.#options;
+    return fetches || drains.length > 0;
+  }
+
+  /** When `flush` is due even if nothing happens; Infinity: never. */
+  nextMs(nowMs: number): number {
+    if (!this.#fetchedMessages.isOpen) return Infinity;
+    const parts = [this.#ordinary, this.#durable, this.#browser, this.#twins];
+    return Math.min(Math.max(this.#updateMs, nowMs + 1), ...parts.map((part) => part.nextMs(nowMs)));
+  }
+
+  obstacles(nowMs: number): readonly BridgeObstacle[] {
+    for (const [key, { untilMs }] of this.#reports) if (nowMs >= untilMs) this.#reports.delete(key);
+    return [
+      ...this.#ordinary.obstacles(nowMs),
+      ...this.#durable.obstacles(nowMs).filter(({ destination }) => !this.#durableTopics.isRefused(destination)),
+      ...this.#durableTopics.obstacles,
+      ...[...this.#reports.values()].map(({ obstacle }) => obstacle),
+    ];
+  }
+
+  /** Handles the link's messages that concern fetching. `#localDemand` must already have a `demand`. */
+  handleLinkMessage(message: LinkMessage<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    switch (message.type) {
+      case 'hello':
+        if (this.receives) this.#fetchedMessages.begin(out);
+        break;
+      case 'demand':
+        this.#updateMs = 0;
+        break;
+      case 'grant':
+        for (const [creditKey, limit] of message.limits) this.#credit.grant(creditKey, limit);
+        break;
+      case 'closeCredit':
+        for (const creditKey of message.creditKeys) this.#credit.close(creditKey);
+        break;
+      // `progress` and `taken` are the link's answers to fetched messages.
+      case 'progress':
+        this.#handleOutcomes(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
+        break;
+      case 'taken':
+        this.#handleOutcomes(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);
+        break;
+      default:
+    }
+  }
+
+  /** Ignores the events of connections and subscriptions that are not its own. */
+  handleRemoteEvent(event: RemoteEvent<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    switch (event.type) {
+      case 'message':
+        this.#handleMessage(event.delivery, nowMs, out);
+        break;
+      case 'browsed':
+        this.#browser.handleAnswer(event.subscription, null, out);
+        break;
+      case 'reply':
+        this.#transferReply(event.delivery, out);
+        break;
+      case 'noReplyAddress':
+        this.#report({ destination: '/temp-queue/>', kind: 'no-reply-address', cause: event.reason }, nowMs);
+        break;
+      case 'recorded':
+        this.#durableTopics.setRecorded(event.subscriptions);
+        this.#keptTopics = null;
+        this.#updateMs = 0;
+        break;
+      // The receipt of a SUBSCRIBE has the subscription's id.
+      case 'receipt': {
+        const topic = this.#durable.findOpen(event.id)?.destination;
+        if (topic === undefined) break;
+        this.#durableTopics.handleConfirmed(topic, nowMs);
+        this.#updateMs = 0;
+        break;
+      }
+      case 'refused': {
+        const topic = this.#durable.findOpen(event.subscription)?.destination;
+        if (topic !== undefined) this.#durableTopics.handleRefused(topic, event.reason);
+        this.#subscriptionsOf(event.subscription).handleRefused(event.subscription, event.reason, nowMs);
+        this.#updateMs = 0;
+        break;
+      }
+      case 'closed':
+        this.#handleClosed(event.connection, event.reason, event.fault, nowMs, out);
+        break;
+      default:
+    }
+  }
+
+  flush(nowMs: number, out: BridgeAction<M>[]): void {
+    if (nowMs >= this.#updateMs) this.#update(nowMs, out);
+    // The bridge subscribes only after the link has accepted the series of the fetched messages.
+    if (!this.#fetchedMessages.isOpen) return;
+    this.#bodies.release(
+      (id) => this.#finderOf(id, nowMs, out),
+      (delivery, isUnconverted) => this.#receive(delivery, isUnconverted, nowMs, out),
+    );
+    // A twin should begin before its subscription.
+    this.#twins.flush(nowMs, out);
+    this.#ordinary.flush(nowMs, out);
+    this.#durable.flush(nowMs, out);
+  }
+
+  /** The link is down. */
+  end(nowMs: number): void {
+    this.#ordinary.endAll(nowMs);
+  }
+
+  #subscriptionsOf(id: string): RemoteSubscriptions<M> {
+    return this.#durable.has(id) ? this.#durable : this.#ordinary;
+  }
+
+  /**
+   * Sets the wanted subscriptions. A queue's prefetch does not exceed what its consumers take at a time. A drained
+   * queue replaces a subscription of the same name.
+   */
+  #update(nowMs: number, out: BridgeAction<M>[]): void {
+    const { prefetch, product, drains, reportsConsumers } = this.#options;
+    this.#updateDurable(out);
+    this.#updateMs = this.#durableTopics.nextMs(nowMs);
+    const converts = (name: string): boolean =>
+      reportsConsumers && !isTopicDemand(name) && !this.#browsedQueues.has(name);
+    const wanted = new Map<string, WantedSubscription>();
+    const names = this.#wantedNames([...this.#localDemand.destinations]);
+    for (const name of reportsConsumers ? removeCovered(names) : names) {
+      const isTopic = isTopicDemand(name);
+      if (isTopic && !this.#durableTopics.needsOrdinary(name, this.#ordinaryNames.has(name), nowMs)) continue;
+      const credit = isTopic ? Infinity : this.#localDemand.creditFor(name);
+      wanted.set(name, {
+        // RabbitMQ has no selectors.
+        selector: product === 'rabbitmq' ? null : this.#localDemand.selectorFor(name),
+        prefetch: Math.max(1, Math.min(prefetch, credit)),
+        isShared: reportsConsumers,
+        converts: converts(name),
+      });
+    }
+    for (const name of drains)
+      wanted.set(name, { selector: null, prefetch, isShared: false, converts: converts(name) });
+    this.#ordinaryNames = new Set(wanted.keys());
+    this.#ordinary.setWanted(wanted);
+    if (this.#canConvert) this.#twins.setWanted([...wanted.keys()].filter(isTopicDemand));
+  }
+
+  /** Does nothing while the demand is unknown, because all durable subscriptions would seem to be needless. */
+  #updateDurable(out: BridgeAction<M>[]): void {
+    const { fetches, prefetch, product, exchanges } = this.#options;
+    if (fetches && !this.#localDemand.isComplete) return;
+    // STOMP cannot delete a durable subscription to an exchange, and has no common form for other products.
+    const canKeep = (topic: string): boolean =>
+      product !== 'other' && isTopicDemand(topic) && !exchanges.includes(topic);
+    const wanted = this.#wantedNames(this.#localDemand.durableTopics).filter(canKeep);
+    // A subscription stays for any subscriber, who would otherwise miss its backlog.
+    const mayStay = (topic: string): boolean =>
+      canKeep(topic) && this.#localDemand.creditFor(topic) > 0 && this.#wantedNames([topic]).includes(topic);
+    const topics = this.#durableTopics.plan(wanted, mayStay);
+    const text = JSON.stringify(topics);
+    if (text !== this.#keptTopics) out.push({ type: 'keepTopics', topics });
+    this.#keptTopics = text;
+    const subscriptions = new Map<string, WantedSubscription>();
+    for (const { name, topic, converts } of this.#durableTopics.subscriptions)
+      subscriptions.set(topic, { selector: null, prefetch, isShared: false, converts, durableName: name });
+    this.#durable.setWanted(subscriptions);
+  }
+
+  /**
+   * The names and patterns that serve this demand. At a broker that does not report its consumers, these are the listed
+   * ones that it overlaps. At an ActiveMQ, they are its parts that pass the filter.
+   */
+  #wantedNames(demand: readonly string[]): readonly string[] {
+    const { fetches, listed, filter, reportsConsumers } = this.#options;
+    if (!fetches) return [];
+    if (reportsConsumers) return demand.flatMap((name) => filter.passingParts(name));
+    const patterns = demand.map((name) => DestinationPattern.parse(name));
+    return listed.filter((name) => patterns.some((pattern) => pattern?.overlaps(name) === true));
+  }
+
+  #handleClosed(
+    connection: number,
+    reason: string,
+    fault: ConnectionFault,
+    nowMs: number,
+    out: BridgeAction<M>[],
+  ): void {
+    this.#browser.handleClosed(connection, fault, nowMs);
+    this.#twins.handleClosed(connection, nowMs);
+    const isConverting = ({ converts }: RemoteSubscription): boolean =>
+      converts && this.#canConvert && fault === 'unknown';
+    const queues = this.#ordinary.openOn(connection).filter(isConverting);
+    const topics = this.#durable.openOn(connection).filter(isConverting);
+    // The messages that were converted before the failure must be stored, or the next attempt would get no further.
+    if (topics.length > 0) this.#durable.flush(nowMs, out);
+    for (const { destination } of queues) this.#browsedQueues.add(destination);
+    for (const { destination } of topics) this.#durableTopics.handleFailedConversion(destination, nowMs);
+    if (queues.length + topics.length > 0) this.#updateMs = 0;
+    this.#ordinary.handleClosed(connection, reason, fault, nowMs);
+    this.#durable.handleClosed(connection, reason, fault, nowMs);
+  }
+
+  /** Gives a MESSAGE to the part that has subscribed. If it lacks its body, it may have to wait for that. */
+  #handleMessage(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    const id = delivery.subscription;
+    const subscription = this.#subscriptionsOf(id).findOpen(id);
+    if (subscription === undefined) {
+      // If neither knows the subscription, the bridge has ended it, and the remote broker takes the message back.
+      this.#browser.handleAnswer(id, delivery, out);
+      return this.#twins.receive(delivery, nowMs);
+    }
+    const mayWait = this.#canConvert && !subscription.converts && subscription.durableName === undefined;
+    if (!mayWait || !this.#bodies.hold(delivery, nowMs)) this.#receive(delivery, false, nowMs, out);
+  }
+
+  #finderOf(id: string, nowMs: number, out: BridgeAction<M>[]): BodyFinder<M> | null {
+    const subscribed = this.#ordinary.findOpen(id)?.destination;
+    if (subscribed === undefined) return null;
+    if (isTopicDemand(subscribed)) return (delivery, sinceMs) => this.#twins.find(subscribed, delivery, sinceMs, nowMs);
+    // A message that names a false destination is left to `#receive`.
+    return (delivery) =>
+      mayComeFrom(subscribed, delivery.message.destination) ? this.#browser.find(delivery, nowMs, out) : 'none';
+  }
+
+  /**
+   * Handles a message of an open subscription. `isUnconverted`: it lacks a body, and none was found. The first case
+   * that applies decides:
+   *
+   * 1. Its destination can't be true: the message is reported as an obstacle, and not stored.
+   * 2. The subscription `defers` it, because it has already got that message from another queue of its pattern, or has
+   *    deferred an earlier one of this queue. The next subscription gets the message.
+   * 3. It is an unwanted message of a topic, or is already stored: it is only acknowledged.
+   * 4. It is a queue's unconverted message: it stays at the remote broker.
+   * 5. Its durable subscription is about to be replaced by one that converts, which gets the message.
+   * 6. Otherwise the subscription holds it until `#transfer` gives it to the link.
+   */
+  #receive(received: RemoteDelivery<M>, isUnconverted: boolean, nowMs: number, out: BridgeAction<M>[]): void {
+    const subscriptions = this.#subscriptionsOf(received.subscription);
+    const { destination: subscribed, durableName } = subscriptions.findOpen(received.subscription)!;
+    const { broker, peer, memory, product } = this.#options;
+    const { path } = received.message;
+    // RabbitMQ's `destination` names the exchange and routing key of the publisher, not the queue.
+    const destination = hasWildcard(subscribed) ? received.message.destination : subscribed;
+    if (product === 'activemq' && destination !== subscribed && !mayComeFrom(subscribed, destination))
+      return subscriptions.skipUnknown(received, nowMs, out);
+    const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
+    if (subscriptions.defers(delivery)) return;
+    const isTopic = isTopicDemand(destination);
+    // A topic's message is unwanted if it has passed this broker before, if no broker outside its path wants it, or if
+    // another subscription brings it.
+    const isUnwanted =
+      isTopic &&
+      (path.includes(broker) ||
+        this.#targetsOf(delivery).length === 0 ||
+        this.#durableTopics.isOwnedByOther(delivery, durableName, nowMs));
+    // Conversion changes the digests, so a durable subscription's converted message is also remembered without them.
+    const isStored =
+      memory.stored.has(idOf(delivery)) || (delivery.content === 'missing' && memory.stored.has(bodyKeyOf(delivery)));
+    if (isUnwanted || isStored) return subscriptions.acknowledge(delivery, out);
+    if (isUnconverted && !isTopic) return subscriptions.skipUnconvertible(delivery);
+    const isJudged = this.#canConvert && durableName !== undefined;
+    const verdict = isJudged ? this.#durableTopics.judge(subscribed, delivery, nowMs) : 'take';
+    if (verdict === 'leave') {
+      this.#updateMs = 0;
+      return;
+    }
+    if (isUnconverted || verdict === 'no-body')
+      this.#report({ destination: subscribed, kind: 'no-body', cause: 'ActiveMQ has not converted it' }, nowMs);
+    subscriptions.receive(delivery, nowMs, out);
+  }
+
+  #report(obstacle: BridgeObstacle, nowMs: number): void {
+    this.#reports.set(`${obstacle.kind} ${obstacle.destination}`, { obstacle, untilMs: nowMs + reportedMs });
+  }
+
+  /** The brokers with demand for a topic's message, except those on its path. */
+  #targetsOf({ message }: RemoteDelivery<M>): readonly string[] {
+    return this.#localDemand.brokersFor(message.destination).filter((broker) => !message.path.includes(broker));
+  }
+
+  /** A durable subscription remains the same source when it is renewed. */
+  #sourceOf({ subscription }: RemoteDelivery<M>): string {
+    return this.#durable.findOpen(subscription)?.durableName ?? subscription;
+  }
+
+  /**
+   * Gives the link a fetched message. False: it must wait for credit. An urgent message never does, and takes no credit
+   * if there is none. In `creditKey`, null means that the queue needs no credit, and undefined that it has none left.
+   */
+  #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
+    const { message } = delivery;
+    const { destination } = message;
+    if (isTopicDemand(destination)) {
+      // If the topic's subscribers have left while the message waited in the bridge, the message is addressed to this
+      // broker, which delivers it to nobody. `address` gives the message a number for each target, by which the
+      // target recognizes a repetition.
+      const targets = this.#targetsOf(delivery);
+      const address = this.#topicNumbers.address(
+        this.#options.peer,
+        targets.length > 0 ? targets : [this.#options.broker],
+      );
+      this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
+      if (this.#options.product === 'activemq') this.#topicTransfers.add(idOf(delivery), this.#sourceOf(delivery));
+      return true;
+    }
+    const creditKey =
+      this.#drained?.passes(destination) === true
+        ? null
+        : this.#localDemand.namesFor(destination).find((name) => this.#credit.availableFor(name) > 0);
+    if (creditKey === undefined && !isUrgent) return false;
+    if (typeof creditKey === 'string') this.#credit.spend(creditKey);
+    this.#fetchedMessages.transfer(delivery, message, creditKey ?? null, out);
+    return true;
+  }
+
+  /** A reply travels like a topic's message, addressed to the broker that its destination names. */
+  #transferReply(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
+    const { peer, broker } = this.#options;
+    const { message } = delivery;
+    const address = this.#topicNumbers.address(peer, [homeBrokerOf(message.destination) || broker]);
+    this.#fetchedMessages.transfer(delivery, { ...message, ...address, path: [peer] }, null, out);
+  }
+
+  /** Handles the link's answers to fetched messages. `refusal` null: the message is stored. */
+  #handleOutcomes(outcomes: readonly TransferOutcome<M>[], nowMs: number, out: BridgeAction<M>[]): void {
+    const { memory, product, store } = this.#options;
+    for (const outcome of outcomes) {
+      const { delivery, refusal } = outcome;
+      const { destination } = delivery.message;
+      if (isTemporary(destination)) {
+        if (refusal !== null && refusal !== 'gone') store.countDropped(delivery.message, 'link-refused');
+        out.push({ type: 'acknowledgeReply', delivery });
+        continue;
+      }
+      const subscriptions = this.#subscriptionsOf(delivery.subscription);
+      if (refusal === null) memory.drained.countStored(destination, nowMs);
+      // Only ActiveMQ's messages are remembered, to detect redeliveries: other products may give a later message the
+      // same id. An ordinary subscription to a topic gets nothing again.
+      const mayReturn = !isTopicDemand(destination) || subscriptions === this.#durable;
+      if (refusal === null && product === 'activemq' && mayReturn) memory.stored.add(idOf(delivery));
+      if (refusal === null && subscriptions === this.#durable && delivery.content === 'converted')
+        memory.stored.add(bodyKeyOf(delivery));
+      subscriptions.handleReply(outcome, nowMs, out);
+    }
+  }
+}
+
+/** Includes the destination, because the remote broker gives the same id to copies of one message in several queues. */
+function idOf({ id, contentDigest, headerDigest, message }: RemoteDelivery<BridgedMessage>): string {
+  return `${message.destination} ${id} ${contentDigest} ${headerDigest}`;
+}
+
+/**
+ * Whether ActiveMQ delivers messages of this destination to a subscription with this pattern. If not, a JMS property
+ * has replaced the header `destination`. ActiveMQ ignores the levels after a `>`.
+ */
+function mayComeFrom(pattern: string, destination: string): boolean {
+  const effective = pattern.replace(/(?<=[./]>)\..*/s, '');
+  return !isComposite(destination) && DestinationPattern.parse(effective)?.covers(destination) === true;
+}

@@ -1,0 +1,213 @@
+import type { ForwardedMessage } from '@lockstep/core';
+import type { RemoteDelivery, RemoteEvent } from '@lockstep/federation';
+import {
+  bareName,
+  destinationName,
+  escapeNamePart,
+  homeBrokerOf,
+  isTemporary,
+  isTemporaryTopic,
+  plainName,
+  temporaryName,
+  unescapeNamePart,
+} from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
+import { isLockstepTemporary } from '@lockstep/stomp-server';
+
+import type { RemoteConnection } from './remote-connection.ts';
+
+type Event = RemoteEvent<ForwardedMessage>;
+
+/** STOMP deletes a temporary destination only with its connection, so the oldest connection ends when all are full. */
+const addressesPerConnection = 500;
+const connectionsMax = 10;
+/** After a failure, requests go without a reply address for this long. */
+const pauseMs = 5000;
+const prefetch = 100;
+/** Ends the owner in a temporary name as a session's id does, so that `homeBrokerOf` finds the broker behind it. */
+const sessionEnd = '-0000000000000000-0.';
+/** One temporary destination of ActiveMQ, and not a list, a pattern, or a name with options. */
+const activeMqName = /^ID:[^,*>?\s\p{Cc}]+$/u;
+
+export interface ActiveMqRepliesPorts {
+  /** The bridge's id as a broker. */
+  readonly peer: string;
+  readonly clock: Clock;
+  /** Whether the link brings messages here. If not, it creates no addresses. */
+  readonly receives: boolean;
+  /** Whether ActiveMQ can send map and object messages as JSON. */
+  readonly converts: boolean;
+  readonly connect: (report: (event: Event) => void) => RemoteConnection;
+  /** Gets the events `reply` and `noReplyAddress`. */
+  readonly report: (event: Event) => void;
+}
+
+/** A connection, and the temporary destinations that it owns. */
+interface Owner {
+  readonly connection: RemoteConnection;
+  /** The connection's id at ActiveMQ; empty until it is open. */
+  session: string;
+  /** By the name here. */
+  readonly addresses: Map<string, Address>;
+}
+
+interface Address {
+  readonly owner: Owner;
+  /** The temporary destination here. */
+  readonly local: string;
+  /** ActiveMQ numbers a connection's temporary destinations from 1. */
+  readonly number: number;
+  /** The callbacks of `prepare`; null: the destination exists. */
+  waiting: (() => void)[] | null;
+}
+
+/**
+ * Lets replies to temporary destinations cross a link to an ActiveMQ. A responder sees nothing but `reply-to`, so each
+ * temporary destination needs a name at the other broker.
+ *
+ * - A requester there: its destination gets a temporary name here whose home broker is the link's bridge, and which
+ *   contains ActiveMQ's name. Replies find the link like those for another Lockstep broker, under any master.
+ * - A requester here: the link creates a temporary destination there, its *address*, and passes on what arrives in it.
+ *   Addresses end when the link goes down.
+ */
+export class ActiveMqReplies {
+  readonly #ports: ActiveMqRepliesPorts;
+  /** The oldest first. */
+  #owners: Owner[] = [];
+  readonly #bySubscription = new Map<string, Address>();
+  #pausedUntilMs = 0;
+  #count = 0;
+
+  constructor(ports: ActiveMqRepliesPorts) {
+    this.#ports = ports;
+  }
+
+  /** ActiveMQ's `reply-to` as a destination of this broker. */
+  localReplyTo(replyTo: string): string {
+    if (!isTemporary(replyTo) || !activeMqName.test(bareName(replyTo))) return replyTo;
+    const owner = `${escapeNamePart(bareName(replyTo))}${sessionEnd}${this.#ports.peer}`;
+    return temporaryName(isTemporaryTopic(replyTo) ? 'topic' : 'queue', 1, owner);
+  }
+
+  /** Reverses `localReplyTo`; null: the destination is not one of its results. */
+  remoteNameOf(destination: string): string | null {
+    if (homeBrokerOf(destination) !== this.#ports.peer) return null;
+    const escaped = bareName(destination).slice('1.'.length, -(sessionEnd + this.#ports.peer).length);
+    const name = unescapeNamePart(escaped);
+    return activeMqName.test(name) ? remoteName(destination, name) : null;
+  }
+
+  /**
+   * Whether a request with this `reply-to` can be sent now. If not, its address is being created, and `onReady` follows
+   * when that has succeeded or failed. A JMS client refuses to reply to a destination of which it has not heard.
+   */
+  prepare(replyTo: string, onReady: () => void): boolean {
+    const isOurs = isLockstepTemporary(replyTo) || !['', this.#ports.peer].includes(homeBrokerOf(replyTo));
+    if (!isOurs || !this.#ports.receives) return true;
+    const known = this.#find(replyTo);
+    if (known === undefined && this.#ports.clock.monotonicMs() < this.#pausedUntilMs) return true;
+    const { waiting } = known ?? this.#create(replyTo);
+    waiting?.push(onReady);
+    return waiting === null;
+  }
+
+  /** The `reply-to` that ActiveMQ gets in place of a temporary destination; null: there is none. */
+  addressOf(replyTo: string): string | null {
+    const address = this.#find(replyTo);
+    if (address?.waiting !== null) return this.remoteNameOf(replyTo);
+    return remoteName(replyTo, `${address.owner.session}:${address.number}`);
+  }
+
+  acknowledge(delivery: RemoteDelivery<ForwardedMessage>): void {
+    const owner = this.#bySubscription.get(delivery.subscription)?.owner;
+    owner?.connection.perform({ type: 'acknowledge', connection: 0, delivery });
+  }
+
+  end(): void {
+    for (const { connection } of this.#owners) connection.end();
+  }
+
+  /** Ignores the older half of the connections, so that a request has time for its reply. */
+  #find(replyTo: string): Address | undefined {
+    if (!isTemporary(replyTo)) return undefined;
+    const recent = this.#owners.slice(-connectionsMax / 2);
+    return recent.find(({ addresses }) => addresses.has(replyTo))?.addresses.get(replyTo);
+  }
+
+  #create(local: string): Address {
+    let owner = this.#owners.at(-1);
+    if (owner === undefined || owner.addresses.size >= addressesPerConnection) owner = this.#addOwner();
+    const address = { owner, local, number: owner.addresses.size + 1, waiting: [] };
+    const id = `reply-${++this.#count}`;
+    owner.addresses.set(local, address);
+    this.#bySubscription.set(id, address);
+    const destination = destinationName(isTemporaryTopic(local) ? 'temp-topic' : 'temp-queue', id);
+    const subscription = {
+      id,
+      destination,
+      selector: null,
+      prefetch,
+      acknowledges: true,
+      converts: this.#ports.converts,
+    };
+    owner.connection.perform({ type: 'subscribe', connection: 0, subscription });
+    return address;
+  }
+
+  #addOwner(): Owner {
+    const owner: Owner = {
+      connection: this.#ports.connect((event) => this.#handleEvent(owner, event)),
+      session: '',
+      addresses: new Map(),
+    };
+    this.#owners.push(owner);
+    if (this.#owners.length > connectionsMax) this.#remove(this.#owners[0]!);
+    return owner;
+  }
+
+  #handleEvent(owner: Owner, event: Event): void {
+    switch (event.type) {
+      case 'opened':
+        owner.session = event.session;
+        break;
+      case 'receipt':
+        stopWaiting(this.#bySubscription.get(event.id));
+        break;
+      case 'message': {
+        const { delivery } = event;
+        const address = this.#bySubscription.get(delivery.subscription);
+        if (address === undefined) break;
+        const message = { ...delivery.message, destination: plainName(address.local) };
+        this.#ports.report({ type: 'reply', delivery: { ...delivery, message } });
+        break;
+      }
+      case 'refused':
+      case 'closed':
+        if ([...owner.addresses.values()].some(({ waiting }) => waiting !== null))
+          this.#pausedUntilMs = this.#ports.clock.monotonicMs() + pauseMs;
+        this.#ports.report({ type: 'noReplyAddress', reason: event.reason });
+        this.#remove(owner);
+        break;
+      default:
+    }
+  }
+
+  #remove(owner: Owner): void {
+    owner.connection.end();
+    this.#owners = this.#owners.filter((one) => one !== owner);
+    for (const [id, address] of this.#bySubscription) if (address.owner === owner) this.#bySubscription.delete(id);
+    for (const address of owner.addresses.values()) stopWaiting(address);
+  }
+}
+
+function stopWaiting(address: Address | undefined): void {
+  if (address === undefined) return;
+  const { waiting } = address;
+  address.waiting = null;
+  for (const onReady of waiting ?? []) onReady();
+}
+
+/** The STOMP name of ActiveMQ's temporary destination `name`, of the same kind as `local`. */
+function remoteName(local: string, name: string): string {
+  return destinationName(isTemporaryTopic(local) ? 'remote-temp-topic' : 'remote-temp-queue', name);
+}

@@ -1,0 +1,71 @@
+import { parseBrokerUri, toClientError } from '@lockstep/client/connection';
+import type { ClientConnection } from '@lockstep/client/connection';
+import type { KeptSubscription } from '@lockstep/core';
+import { toRabbitAddress } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
+
+import type { LinkConnectorPorts } from './link-connector.ts';
+import { productOf } from './link-options.ts';
+import type { LinkSettings } from './link-settings.ts';
+import { disconnect, durableHeaders } from './remote-connection.ts';
+
+const timeoutMs = 30_000;
+/** The subscription is gone already (ActiveMQ), or the link's user may not have one (RabbitMQ). */
+const nothingToDelete = /No durable subscription exists|access_refused/i;
+
+/**
+ * Deletes a link's durable subscription at another product. It can be at any address of the link's URI, so each is
+ * tried. Resolves with null if some broker has confirmed the deletion, or else with the last error.
+ */
+export async function deleteSubscription(
+  link: LinkSettings,
+  subscription: KeptSubscription,
+  { dial, clock }: Pick<LinkConnectorPorts, 'dial' | 'clock'>,
+): Promise<string | null> {
+  const errors: (string | null)[] = [];
+  for (const address of parseBrokerUri(link.uri).brokers) {
+    try {
+      errors.push(await unsubscribe(await dial(link, address, subscription.name), link, subscription, clock));
+    } catch (error) {
+      errors.push(error instanceof Error ? error.message : String(error));
+    }
+  }
+  return errors.includes(null) ? null : errors.at(-1)!;
+}
+
+function unsubscribe(
+  client: ClientConnection,
+  link: LinkSettings,
+  { name, topic }: KeptSubscription,
+  clock: Clock,
+): Promise<string | null> {
+  const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
+  const isRabbit = productOf(link, remote) === 'rabbitmq';
+  const headers = [['id', name] as const, ...durableHeaders(name, isRabbit)];
+  // RabbitMQ deletes only a subscription of this connection. ActiveMQ deletes only one that has no consumer.
+  if (isRabbit)
+    client.write('SUBSCRIBE', [
+      ...headers,
+      ['destination', toRabbitAddress(topic)],
+      ['ack', 'client'],
+      ['prefetch-count', '1'],
+    ]);
+  client.write('UNSUBSCRIBE', [...headers, ['receipt', name]]);
+  return new Promise((resolve) => {
+    const timer = clock.setTimer(timeoutMs, () => end('it does not answer'));
+    const end = (error: string | null): void => {
+      timer.cancel();
+      disconnect(client, clock);
+      resolve(error !== null && nothingToDelete.test(error) ? null : error);
+    };
+    client.listen({
+      frame: (frame) => {
+        if (frame.command !== 'MESSAGE') end(frame.command === 'RECEIPT' ? null : toClientError(frame).message);
+      },
+      closed: ({ message }) => {
+        timer.cancel();
+        resolve(message);
+      },
+    });
+  });
+}

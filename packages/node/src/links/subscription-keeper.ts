@@ -1,0 +1,198 @@
+import type { KeptSubscription } from '@lockstep/core';
+import { durableNamePrefix } from '@lockstep/federation';
+import type { DurableSubscription } from '@lockstep/federation';
+import { drawDigits, sleep } from '@lockstep/kernel';
+import type { Clock, Random } from '@lockstep/kernel';
+
+import { WakeTimer } from '../runner/wake-timer.ts';
+import type { LinkObstacle } from './link-obstacle.ts';
+import type { LinkSettings } from './link-settings.ts';
+
+/** The pause after a failed deletion doubles from `ms` up to `msMax`. */
+const pause = { ms: 250, msMax: 30_000 };
+/** The broker of a removed link is tried for about an hour. */
+const removedAttemptsMax = 120;
+/** The interval between attempts to write a record that the log has not taken. */
+const recordRetryMs = 1000;
+const nameDigits = 12;
+
+export interface SubscriptionKeeperPorts {
+  /** This logical broker's id. */
+  readonly broker: string;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The committed records by name, the oldest first; null: the feature level allows none. */
+  readonly records: () => ReadonlyMap<string, KeptSubscription> | null;
+  /** Resolves with true when the record is committed. */
+  readonly record: (subscription: KeptSubscription) => Promise<boolean>;
+  /** Deletes the subscription at the link's broker. Resolves with the error, or null. */
+  readonly delete: (link: LinkSettings, subscription: KeptSubscription) => Promise<string | null>;
+}
+
+/** What a link's bridge has last asked for. */
+interface Wish {
+  readonly topics: readonly string[];
+  readonly onRecorded: (recorded: readonly DurableSubscription[]) => void;
+}
+
+interface Failure {
+  readonly count: number;
+  readonly reason: string;
+  readonly retryMs: number;
+}
+
+/**
+ * Records the durable subscriptions that links have at other products, and deletes those that are not needed any more.
+ * It works while this node is the master. A record goes through these states:
+ *
+ *   kept       A bridge has asked for the topic. It subscribes when the record is committed.
+ *   ended      The bridge does not ask for the topic any more, or the link is removed.
+ *   deleted    The other broker has confirmed the deletion, and the record is removed.
+ *
+ * The log has no passcodes, so the subscriptions of a removed link can be deleted only by a node that has seen the
+ * link's settings since it started. Any other master reports them.
+ */
+export class SubscriptionKeeper {
+  readonly #ports: SubscriptionKeeperPorts;
+  /** The last settings of each link to another product, including the removed ones. */
+  readonly #known = new Map<string, LinkSettings>();
+  #configured: ReadonlySet<string> = new Set();
+  /** By link. A link whose bridge has not asked yet keeps its subscriptions. */
+  readonly #wishes = new Map<string, Wish>();
+  /** The failed deletions, by the subscription's name. */
+  readonly #failures = new Map<string, Failure>();
+  readonly #timer: WakeTimer;
+  /** The links of this mastership are open. */
+  #isActive = false;
+  #isRecording = false;
+  #isDeleting = false;
+
+  constructor(links: readonly LinkSettings[], ports: SubscriptionKeeperPorts) {
+    this.#ports = ports;
+    this.#timer = new WakeTimer(ports.clock, () => this.#review());
+    this.setLinks(links);
+  }
+
+  /** The subscriptions that should be gone, and are not. */
+  get obstacles(): readonly LinkObstacle[] {
+    if (!this.#isActive) return [];
+    return this.#records.flatMap(({ name, link, topic }) => {
+      const failure = this.#failures.get(name);
+      // The first attempts can fail because the bridge's connection has not ended yet.
+      const error = failure !== undefined && failure.count > 3 ? failure.reason : null;
+      const reason = this.#known.has(link) ? error : 'this node does not know the address and login of the link';
+      return reason === null ? [] : [{ link, destination: topic, kind: 'not-deleted', cause: `${name}: ${reason}` }];
+    });
+  }
+
+  setLinks(links: readonly LinkSettings[]): void {
+    const bridged = links.filter(({ peer }) => peer !== 'lockstep');
+    for (const link of bridged) this.#known.set(link.name, link);
+    this.#configured = new Set(bridged.map(({ name }) => name));
+    for (const link of this.#wishes.keys()) if (!this.#configured.has(link)) this.#wishes.delete(link);
+    this.#failures.clear();
+    if (this.#isActive) this.#timer.schedule(0);
+  }
+
+  begin(): void {
+    this.#isActive = true;
+    if (this.#records.length > 0) this.#timer.schedule(0);
+  }
+
+  end(): void {
+    this.#isActive = false;
+    this.#wishes.clear();
+    this.#failures.clear();
+    this.#timer.cancel();
+  }
+
+  /** The link's subscriptions that are kept, the oldest first; null: the feature level allows none. */
+  recordedFor(link: string): readonly DurableSubscription[] | null {
+    if (this.#ports.records() === null) return null;
+    return this.#records.filter((one) => one.link === link && one.state === 'kept');
+  }
+
+  /** Makes the link have subscriptions to exactly these topics. `onRecorded` follows each change. */
+  keepTopics(link: string, topics: readonly string[], onRecorded: Wish['onRecorded']): void {
+    this.#wishes.set(link, { topics, onRecorded });
+    if (this.#isActive) this.#timer.schedule(0);
+  }
+
+  /** The records of the link if it is removed, which an operator may give up. */
+  leftBy(link: string): readonly KeptSubscription[] {
+    return this.#configured.has(link) ? [] : this.#records.filter((one) => one.link === link);
+  }
+
+  /** Removes the records of `leftBy`. Resolves with false if the log has not taken all changes. */
+  async forget(link: string): Promise<boolean> {
+    const results = this.leftBy(link).map((one) => this.#ports.record({ ...one, state: 'deleted' }));
+    return (await Promise.all(results)).every(Boolean);
+  }
+
+  get #records(): readonly KeptSubscription[] {
+    return [...(this.#ports.records()?.values() ?? [])];
+  }
+
+  #review(): void {
+    if (!this.#isActive) return;
+    if (!this.#isRecording) void this.#recordChanges();
+    if (!this.#isDeleting) void this.#deleteNext();
+  }
+
+  #findChanges(): readonly KeptSubscription[] {
+    const { broker, random } = this.#ports;
+    const kept = this.#records.filter(({ state }) => state === 'kept');
+    // A link that this node has never seen may only be missing from its configuration, and continues when it returns.
+    const isEnded = ({ link, topic }: KeptSubscription): boolean =>
+      this.#configured.has(link) ? this.#wishes.get(link)?.topics.includes(topic) === false : this.#known.has(link);
+    const changes: KeptSubscription[] = kept.filter(isEnded).map((one) => ({ ...one, state: 'ended' }));
+    for (const [link, { topics }] of this.#wishes)
+      for (const topic of topics) {
+        if (kept.some((one) => one.link === link && one.topic === topic)) continue;
+        const name = durableNamePrefix(broker, link) + drawDigits(random, nameDigits, 16);
+        changes.push({ name, link, topic, state: 'kept' });
+      }
+    return changes;
+  }
+
+  async #recordChanges(): Promise<void> {
+    const changes = this.#findChanges();
+    if (changes.length === 0) return;
+    if (this.#ports.records() === null) return this.#timer.schedule(recordRetryMs);
+    this.#isRecording = true;
+    // A change that is not confirmed may still be committed, so its repetition has the same name.
+    let pending = changes;
+    while (pending.length > 0 && this.#isActive) {
+      const results = await Promise.all(pending.map((one) => this.#ports.record(one)));
+      pending = pending.filter((_, i) => !results[i]);
+      if (pending.length > 0) await sleep(this.#ports.clock, recordRetryMs);
+    }
+    this.#isRecording = false;
+    for (const [link, { onRecorded }] of this.#wishes) onRecorded(this.recordedFor(link) ?? []);
+    this.#review();
+  }
+
+  async #deleteNext(): Promise<void> {
+    const { clock, record } = this.#ports;
+    const nowMs = clock.monotonicMs();
+    const retryMsOf = ({ name }: KeptSubscription): number => this.#failures.get(name)?.retryMs ?? 0;
+    const ended = this.#records.filter(({ link, state }) => state === 'ended' && this.#known.has(link));
+    const [next] = ended.toSorted((one, other) => (retryMsOf(one) <= retryMsOf(other) ? -1 : 1));
+    if (next === undefined) return;
+    if (retryMsOf(next) > nowMs) return this.#timer.schedule(retryMsOf(next) - nowMs);
+    this.#isDeleting = true;
+    let reason = await this.#ports.delete(this.#known.get(next.link)!, next);
+    if (reason === null && !(await record({ ...next, state: 'deleted' }))) reason = 'the log accepts no entries';
+    this.#isDeleting = false;
+    if (reason === null) this.#failures.delete(next.name);
+    else this.#noteFailure(next, reason);
+    this.#review();
+  }
+
+  #noteFailure({ name, link }: KeptSubscription, reason: string): void {
+    const count = (this.#failures.get(name)?.count ?? 0) + 1;
+    const isLast = count >= removedAttemptsMax && !this.#configured.has(link);
+    const pauseMs = isLast ? Infinity : Math.min(pause.ms * 2 ** (count - 1), pause.msMax);
+    this.#failures.set(name, { count, reason, retryMs: this.#ports.clock.monotonicMs() + pauseMs });
+  }
+}

@@ -1,0 +1,161 @@
+/** What crosses a link to an ActiveMQ besides text in queues: topics' backlogs, replies, maps and objects. */
+import t from 'tap';
+import type { Test } from 'tap';
+
+import { startActiveMq } from '../compatibility/index.ts';
+import { freePorts } from '../harness/free-ports.ts';
+import type { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
+import { startJava } from '../jms/java.ts';
+import { JmsClient, nextMessage, nextText } from '../jms/jms-client.ts';
+import { openWireUriOf } from '../jms/jms-cluster.ts';
+import { Collector, linkOf, linkTo } from './bridged-broker.ts';
+import { LinkedLockstep, numbered, sendBodies } from './bridged-network.ts';
+import { subscribeDurably, testDurableTopicsWith, untilLinked, withoutProbes } from './durable-topics-with.ts';
+import { client } from './links-with.ts';
+import { Network } from './network.ts';
+
+const [openWirePort] = (await freePorts(1)) as [number];
+const remote = await startActiveMq({ advisories: true, openWirePort });
+t.teardown(remote.stop);
+
+async function counterOf(t: Test, topic: string): Promise<() => Promise<number>> {
+  const advisories = `/topic/ActiveMQ.Advisory.Consumer.Topic.${topic.slice('/topic/'.length)}`;
+  const reports = await Collector.of(await client(t, remote), advisories, 'transformation:jms-advisory-json\n');
+  const namesIn = (kind: string): ReadonlySet<string> =>
+    new Set(reports.bodies.filter((body) => body.includes(kind)).flatMap((body) => /lockstep~[\w~]+/.exec(body) ?? []));
+  return async () => namesIn('"ConsumerInfo"').size - namesIn('"RemoveSubscriptionInfo"').size;
+}
+
+/** Sends `map`, `object` and any other text as a message of that kind. ActiveMQ does not trust `java.util`. */
+async function sendKinds(sender: RawClient, destination: string, kinds: readonly string[]): Promise<void> {
+  const map = '<map><entry><string>colour</string><string>red</string></entry></map>';
+  for (const kind of kinds) {
+    if (kind === 'map') await sendBodies(sender, destination, [map], 'transformation:jms-map-xml\n');
+    else if (kind === 'object') await sendBodies(sender, destination, ['<list/>'], 'transformation:jms-object-xml\n');
+    else await sendBodies(sender, destination, [kind]);
+  }
+}
+
+/** Resolves with the kinds of the messages up to the text `last`. */
+async function kindsUntilLast(here: Collector): Promise<readonly string[]> {
+  await until('the last message', () => here.bodies.includes('last'));
+  return withoutProbes(here).map((body) => (/^{"map":.*"colour","red"/.test(body) ? 'map' : body));
+}
+
+testDurableTopicsWith(remote, counterOf);
+
+t.test('overlapping subscriptions bring each message once, also as they begin and after an outage', async (t) => {
+  const local = await LinkedLockstep.start(t, remote, { duplex: true });
+  const sender = await client(t, remote);
+  const all = await Collector.of(await local.client(), '/topic/both.>');
+  await untilLinked(sender, '/topic/both.probe', all);
+  let sent = 0;
+  const sendUntilHeard = async (here: Collector): Promise<void> => {
+    while (here.messages.length < 50) await sendBodies(sender, '/topic/both.a.x', [String(sent++)]);
+  };
+  const name = await subscribeDurably(local, 'name', '/topic/both.a.x');
+  await sendUntilHeard(name);
+  const pattern = await subscribeDurably(local, 'pattern', '/topic/both.*.x');
+  await sendUntilHeard(pattern);
+  await local.run('pause', 'remote');
+  for (const level of ['a', 'b']) await sendBodies(sender, `/topic/both.${level}.x`, [`kept ${level}`]);
+  await local.run('resume', 'remote');
+  await untilLinked(sender, '/topic/both.again', all);
+  await sendBodies(sender, '/topic/both.a.x,/topic/both.b.x,/topic/both.c.x', ['copy']);
+  for (const level of ['a.x', 'b.x', 'other']) await sendBodies(sender, `/topic/both.${level}`, ['last']);
+  await until('the last messages', () => all.bodies.filter((body) => body === 'last').length >= 3);
+  t.same(withoutProbes(all).slice(0, sent), numbered(sent));
+  const rest = ['copy', 'copy', 'copy', 'kept a', 'kept b', 'last', 'last', 'last'];
+  t.same(withoutProbes(all).slice(sent).toSorted(), rest);
+});
+
+t.test('a master that does not know a removed link reports its subscription until the link is released', async (t) => {
+  const count = await counterOf(t, '/topic/left');
+  const local = await LinkedLockstep.start(t, remote, { duplex: true });
+  await subscribeDurably(local, 'left', '/topic/left');
+  await until('the subscription there', async () => (await count()) === 1);
+  const broker = local.network.broker('local');
+  await broker.kill(broker.nodes[0]!);
+  await broker.configure('{}');
+  broker.revive(broker.nodes[0]!);
+  await local.alarm('/topic/left', /has left a durable subscription.*lockstep~local~remote~/);
+  await local.run('links', 'release', 'remote');
+  await until(
+    'the alarm to end',
+    async () => JSON.stringify(await local.network.ask('local', '/api/v1/alarms')) === '[]',
+  );
+});
+
+t.test('JMS requesters get their replies in both directions, and a late reply holds up nothing', async (t) => {
+  const links = [{ ...linkTo(remote, []), include: ['/queue/calls.>'], drain: ['/queue/drained.>'] }];
+  const network = await Network.start([{ name: 'local', links, hasOpenWire: true }]);
+  t.teardown(async () => network.stop(!t.passing()));
+  const java = startJava(t, '6');
+  const here = await (await JmsClient.connect(java, openWireUriOf(network.broker('local').nodes[0]!))).session();
+  const there = await (await JmsClient.connect(java, `tcp://127.0.0.1:${openWirePort}`)).session();
+  for (const { requester, responder, queue } of [
+    { requester: there, responder: here, queue: 'calls.here' },
+    { requester: here, responder: there, queue: 'calls.there' },
+  ]) {
+    const requests = await responder.consumer(queue);
+    const gone = await requester.jms.createTemporaryQueue();
+    await requester.send(queue, 'request', { replyTo: gone });
+    const late = await (await nextMessage(requests)).getJMSReplyTo();
+    await gone.delete();
+    for (const text of numbered(3)) await responder.send(late, text);
+    for (const i of [0, 1, 2, 3]) {
+      const temporary = await (i % 2 === 0
+        ? requester.jms.createTemporaryQueue()
+        : requester.jms.createTemporaryTopic());
+      const replies = await requester.consumer(temporary);
+      for (const text of ['first', 'second']) {
+        await requester.send(queue, 'request', { replyTo: temporary });
+        await responder.send(await (await nextMessage(requests)).getJMSReplyTo(), text, { isPersistent: i < 2 });
+        t.equal(await nextText(replies), text, `${queue} ${i}`);
+      }
+    }
+  }
+  await until('the link to have all receipts', async () => (await linkOf(network.broker('local')))?.bound === 0);
+  t.same((await linkOf(network.broker('local')))!.obstacles ?? [], []);
+});
+
+t.test('an object that ActiveMQ cannot convert stays there, and the other messages of its queue pass', async (t) => {
+  const local = await LinkedLockstep.start(t, remote, { duplex: true, drain: ['/queue/objects.>'], prefetch: 2 });
+  const sender = await client(t, remote);
+  const queues = ['/queue/objects.drained', '/queue/wanted-objects'];
+  for (const queue of queues) {
+    await sendKinds(sender, queue, ['first', 'map', 'object', 'map', 'object', 'object', 'text', 'map', 'last']);
+    const here = await Collector.of(await local.client(), queue);
+    await until('all other messages', () => here.messages.length >= 6);
+    t.same((await kindsUntilLast(here)).toSorted(), ['first', 'last', 'map', 'map', 'map', 'text'], queue);
+    await local.alarm(queue, /cannot convert them to JSON \(3 messages\)/);
+  }
+  await local.run('pause', 'remote');
+  for (const queue of queues) {
+    const there = await Collector.of(await client(t, remote), queue);
+    await until('the objects', () => there.messages.length >= 3);
+    t.same(there.bodies, ['', '', '']);
+  }
+});
+
+t.test('maps of topics arrive as JSON, and an unconvertible object costs no other message', async (t) => {
+  const local = await LinkedLockstep.start(t, remote, { duplex: true });
+  const sender = await client(t, remote);
+  for (const [subscribed, topic] of [
+    ['/topic/maps', '/topic/maps'],
+    ['/topic/wild.>', '/topic/wild.maps'],
+  ] as const) {
+    const here = await Collector.of(await local.client(), subscribed);
+    await untilLinked(sender, topic, here);
+    await sendKinds(sender, topic, ['map', 'text', 'map', 'object', 'last']);
+    t.same(await kindsUntilLast(here), ['map', 'text', 'map', '', 'last'], subscribed);
+    await local.alarm(subscribed, /without its body/);
+  }
+  const durable = await subscribeDurably(local, 'maps', '/topic/durable-maps');
+  await untilLinked(sender, '/topic/durable-maps', durable);
+  await local.run('pause', 'remote');
+  await sendKinds(sender, '/topic/durable-maps', ['first', 'map', 'text', 'object', 'map', 'last']);
+  await local.run('resume', 'remote');
+  t.same(await kindsUntilLast(durable), ['first', 'map', 'text', '', 'map', 'last'], 'a backlog');
+});
