@@ -131,7 +131,6 @@ t.test('an object that ActiveMQ cannot convert stays there, and the other messag
     t.same((await kindsUntilLast(here)).toSorted(), ['first', 'last', 'map', 'map', 'map', 'text'], queue);
     await local.alarm(queue, /cannot convert them to JSON \(3 messages\)/);
   }
-  await local.run('pause', 'remote');
   for (const queue of queues) {
     const there = await Collector.of(await client(t, remote), queue);
     await until('the objects', () => there.messages.length >= 3);
@@ -139,23 +138,26 @@ t.test('an object that ActiveMQ cannot convert stays there, and the other messag
   }
 });
 
-t.test('maps of topics arrive as JSON, and an unconvertible object costs no other message', async (t) => {
+t.test("the link leaves the messages of ActiveMQ's topics unchanged for its own subscribers", async (t) => {
   const local = await LinkedLockstep.start(t, remote, { duplex: true });
   const sender = await client(t, remote);
-  for (const [subscribed, topic] of [
-    ['/topic/maps', '/topic/maps'],
-    ['/topic/wild.>', '/topic/wild.maps'],
+  const plain = await Collector.of(await local.client(), '/topic/plain');
+  const durable = await subscribeDurably(local, 'durable', '/topic/durable');
+  for (const [topic, here] of [
+    ['/topic/plain', plain],
+    ['/topic/durable', durable],
   ] as const) {
-    const here = await Collector.of(await local.client(), subscribed);
     await untilLinked(sender, topic, here);
-    await sendKinds(sender, topic, ['map', 'text', 'map', 'object', 'last']);
-    t.same(await kindsUntilLast(here), ['map', 'text', 'map', '', 'last'], subscribed);
-    await local.alarm(subscribed, /without its body/);
+    // This subscriber gets each message only after the link has had it.
+    const slow = await client(t, remote);
+    slow.say(`SUBSCRIBE\nid:1\ndestination:${topic}\nack:client-individual\nactivemq.prefetchSize:1\nreceipt:1\n\n\0`);
+    await slow.receipt('1');
+    await sendKinds(sender, topic, ['first', 'object', 'last']);
+    t.same(await kindsUntilLast(here), ['first', '', 'last'], topic);
+    const there = new Collector(slow);
+    // A collector begins when a frame arrives.
+    slow.say('BEGIN\ntransaction:t\nreceipt:2\n\n\0');
+    await until('the messages there', () => there.bodies.includes('last'));
+    t.equal(there.messages[2]!.headers['transformation'], undefined);
   }
-  const durable = await subscribeDurably(local, 'maps', '/topic/durable-maps');
-  await untilLinked(sender, '/topic/durable-maps', durable);
-  await local.run('pause', 'remote');
-  await sendKinds(sender, '/topic/durable-maps', ['first', 'map', 'text', 'object', 'map', 'last']);
-  await local.run('resume', 'remote');
-  t.same(await kindsUntilLast(durable), ['first', 'map', 'text', '', 'map', 'last'], 'a backlog');
 });

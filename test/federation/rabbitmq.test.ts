@@ -4,7 +4,8 @@ import { startRabbitMq } from '../compatibility/index.ts';
 import { Authority } from '../harness/certificates.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf } from './bridged-broker.ts';
-import { testDurableTopicsWith } from './durable-topics-with.ts';
+import { LinkedLockstep } from './bridged-network.ts';
+import { subscribeDurably, testDurableTopicsWith, untilLinked } from './durable-topics-with.ts';
 import { client, count, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
 import { testOperationsWith } from './operations-with.ts';
 
@@ -43,6 +44,15 @@ t.test('messages pass to queues with their own arguments, and with a user-id', a
   // RabbitMQ sends the receipts after the messages.
   await until('the link to have all receipts', async () => (await linkOf(local))?.bound === 0);
   t.match(await linkOf(local), { state: 'open', lastError: null });
+});
+
+t.test('a login that may not subscribe durably gets topic messages all the same, and an alarm', async (t) => {
+  await remote.control('set_permissions', remote.login, '^(?!.*lockstep~)', '.*', '.*');
+  t.teardown(async () => remote.control('set_permissions', remote.login, '.*', '.*', '.*'));
+  const local = await LinkedLockstep.start(t, remote, { duplex: true, include: ['/topic/refused'] });
+  const here = await subscribeDurably(local, 'refused', '/topic/refused');
+  await untilLinked(await client(t, remote), '/topic/refused', here);
+  t.match((await local.alarm('/topic/refused', /has no durable subscription/)).reason, /access/i);
 });
 
 t.test('when consumers leave, unconsumed messages return to RabbitMQ without a reconnect', async (t) => {

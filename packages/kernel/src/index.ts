@@ -31,6 +31,7 @@ export {
   fromActiveMqName,
   fromRabbitAddress,
   isDeclaredQueueAddress,
+  isDeletedTemporaryError,
   isRabbitReplyTo,
   parseReplyQueueAddress,
   queueOfNamedSubscription,

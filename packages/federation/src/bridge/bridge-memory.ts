@@ -54,10 +54,8 @@ export class BridgeMemory {
    * the bridge must not count them as consumers there.
    */
   readonly sessions: RecentIds = new RecentIds();
-  /** The messages that an ActiveMQ has failed to convert, by `bodyKeyOf`. */
+  /** The messages that an ActiveMQ has failed to convert (`QueueBrowser`). */
   readonly unconvertible: RecentIds = new RecentIds();
-  /** The subscribed topics and patterns that have had a message without a body. */
-  readonly convertedTopics: RecentIds = new RecentIds();
   readonly durables: RemoteDurableSubscriptions = new RemoteDurableSubscriptions();
   readonly drained: DrainProgress = new DrainProgress();
   /**

@@ -92,11 +92,8 @@ export interface RemoteDelivery<M> {
   readonly message: M;
   /** Size of header block and body. */
   readonly bytes: number;
-  /**
-   * Only from an ActiveMQ. `converted`: it is a map or object message, and its body is JSON. `missing`: it has no body,
-   * and may be such a message that the subscription has not converted. Absent: the body is text or bytes.
-   */
-  readonly content?: 'converted' | 'missing' | undefined;
+  /** Only from an ActiveMQ: it has no body, and may be a map or object message that was not converted. */
+  readonly lacksBody?: boolean;
   /** Only from an ActiveMQ: the message was sent to another destination, or to a list, and may have further copies. */
   readonly isCopy?: boolean;
 }
@@ -116,7 +113,8 @@ export interface RemoteSubscription {
   readonly acknowledges: boolean;
   /**
    * Asks an ActiveMQ for the content of map and object messages, as JSON. It ends the connection at an object whose
-   * class it does not have or trust.
+   * class it does not have or trust. Never for a named topic: ActiveMQ then changes the message that all subscribers
+   * share while it writes that message to others, which corrupts the frames of its JMS clients.
    */
   readonly converts: boolean;
   /** The name of a durable subscription, which must be the only one of its connection; absent: it is not durable. */
@@ -242,8 +240,6 @@ type ObstacleKind =
   | 'missed'
   /** ActiveMQ cannot convert some object messages of a queue. The others are fetched. */
   | 'unconvertible'
-  /** A topic's message may have arrived without its body, because ActiveMQ has not converted it. */
-  | 'no-body'
   /** The link has no durable subscription to a topic that is wanted durably. An ordinary one serves in its place. */
   | 'not-durable'
   /** A durable subscription that the link does not need any more is still at the remote broker. */

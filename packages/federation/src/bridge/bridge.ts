@@ -92,10 +92,18 @@ export class Bridge<M extends BridgedMessage> {
     switch (message.type) {
       case 'hello':
         this.#sendHello(out);
+        this.#fetches.handleLinkMessage(message, nowMs, out);
         break;
       case 'demand':
         this.#localDemand.applyAnnouncement(message.announcement);
         this.#yieldToLocalDemand();
+        this.#fetches.handleLinkMessage(message, nowMs, out);
+        break;
+      case 'grant':
+      case 'closeCredit':
+      case 'progress':
+      case 'taken':
+        this.#fetches.handleLinkMessage(message, nowMs, out);
         break;
       // The link starts or continues its series. It hands over again all that follows `settled`, the last number whose
       // answer is in this broker's log, so the bridge gives up the messages that it has got so far.
@@ -117,10 +125,11 @@ export class Bridge<M extends BridgedMessage> {
       case 'locate':
         out.push({ type: 'toLink', message: { ...message, type: 'located', id: null } });
         break;
-      // The bridge ends no series, and asks for no ids. The other messages concern only fetching.
-      default:
+      // The bridge ends no series, and asks for no ids.
+      case 'ended':
+      case 'located':
+        break;
     }
-    this.#fetches.handleLinkMessage(message, nowMs, out);
   }
 
   /** Handles an event from the remote broker. Call `flush` afterwards. */
@@ -131,18 +140,28 @@ export class Bridge<M extends BridgedMessage> {
         break;
       case 'receipt':
         this.#sends.handleReceipt(event.connection, event.id, nowMs, out);
+        this.#fetches.handleRemoteEvent(event, nowMs, out);
         break;
       case 'advisory':
-        for (const destination of this.#consumers?.handleAdvisory(event.topic, event.body) ?? [])
+        for (const destination of this.#consumers?.handleAdvisory(event.topic, event.body) ?? []) {
           this.#updateRemoteDemand(destination);
+          if (this.#consumers!.demandFor(destination) !== null) this.#fetches.giveBackObjects(destination, nowMs);
+        }
         break;
       // Either part may have used the connection. The other one does not know its number.
       case 'closed':
         this.#sends.handleClosed(event.connection, event.reason, event.fault, nowMs);
+        this.#fetches.handleRemoteEvent(event, nowMs, out);
         break;
-      default:
+      case 'message':
+      case 'browsed':
+      case 'refused':
+      case 'reply':
+      case 'noReplyAddress':
+      case 'recorded':
+        this.#fetches.handleRemoteEvent(event, nowMs, out);
+        break;
     }
-    this.#fetches.handleRemoteEvent(event, nowMs, out);
   }
 
   /** Performs all work that is due. Call it at the end of each turn of the event loop in which an event was handled. */

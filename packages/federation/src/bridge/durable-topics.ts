@@ -1,15 +1,11 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
-import type { RecentIds } from './bridge-memory.ts';
 import type { BridgedMessage, BridgeObstacle, DurableSubscription, RemoteDelivery } from './bridge-types.ts';
 import { removeCovered } from './local-demand-view.ts';
-import { bodyKeyOf } from './message-bodies.ts';
 import { covers } from './remote-subscriptions.ts';
 
 /** Each durable subscription needs a connection, and ActiveMQ accepts 1,000 by default. */
 const subscriptionsMax = 200;
-/** A subscription tries no more conversions until the end of a period of `ms` in which `count` have failed. */
-const failuresMax = { count: 5, ms: 60_000 };
 
 /** Begins the name of each durable subscription that this link makes. Ids of brokers and links have no `~`. */
 export function durableNamePrefix(broker: string, link: string): string {
@@ -23,13 +19,6 @@ interface Durable extends DurableSubscription {
   servesFromMs: number;
   /** Why the remote broker has refused the last SUBSCRIBE; null: it has not. */
   refusal: string | null;
-  converts: boolean;
-  /** The message for which it has begun to convert, until that has arrived. */
-  awaited: string | null;
-  /** The subscription that has delivered `awaited` without a body. Its later messages are left to its successor. */
-  replaced: string | null;
-  /** When conversions have lately failed. */
-  failuresMs: readonly number[];
 }
 
 export interface DurableTopicsOptions {
@@ -37,7 +26,6 @@ export interface DurableTopicsOptions {
   readonly recorded: readonly DurableSubscription[] | null;
   /** How long an ordinary subscription continues beside the durable one that replaces it. */
   readonly overlapMs: number;
-  readonly unconvertible: RecentIds;
 }
 
 /**
@@ -69,7 +57,7 @@ export class DurableTopics {
   }
 
   /** The subscriptions that are both recorded and planned, the oldest first. */
-  get subscriptions(): readonly Readonly<Pick<Durable, 'name' | 'topic' | 'converts'>>[] {
+  get subscriptions(): readonly DurableSubscription[] {
     return [...this.#durables.values()];
   }
 
@@ -149,41 +137,6 @@ export class DurableTopics {
     durable.servesFromMs = Infinity;
   }
 
-  /**
-   * Decides about a message from the subscription to `topic` at an ActiveMQ that can convert. A subscription begins
-   * without conversion. At the first message without a body, it is replaced by one that converts, which gets that
-   * message first. If ActiveMQ ends the connection instead, the message is unconvertible.
-   *
-   * `leave`: the next subscription gets the message. `no-body`: it must be taken as it is.
-   */
-  judge(topic: string, delivery: RemoteDelivery<BridgedMessage>, nowMs: number): 'take' | 'leave' | 'no-body' {
-    const durable = this.#durables.get(topic);
-    if (durable === undefined) return 'take';
-    if (durable.replaced === delivery.subscription) return 'leave';
-    if (durable.awaited === bodyKeyOf(delivery)) durable.awaited = null;
-    if (durable.converts || delivery.content !== 'missing') return 'take';
-    durable.failuresMs = durable.failuresMs.filter((ms) => nowMs - ms < failuresMax.ms);
-    // Each attempt takes two connections, so many failures would let the backlog grow.
-    if (durable.failuresMs.length >= failuresMax.count) return 'no-body';
-    if (this.#options.unconvertible.has(bodyKeyOf(delivery))) return 'no-body';
-    durable.converts = true;
-    durable.awaited = bodyKeyOf(delivery);
-    durable.replaced = delivery.subscription;
-    return 'leave';
-  }
-
-  /** The remote broker has ended the connection of a subscription that converts. */
-  handleFailedConversion(topic: string, nowMs: number): void {
-    const durable = this.#durables.get(topic);
-    if (durable === undefined) return;
-    if (durable.awaited !== null) {
-      this.#options.unconvertible.add(durable.awaited);
-      durable.failuresMs = [...durable.failuresMs, nowMs];
-    }
-    durable.converts = false;
-    durable.awaited = null;
-  }
-
   #ownerOf(topic: string): Durable | undefined {
     for (const durable of this.#durables.values())
       if (durable.refusal === null && (durable.topic === topic || durable.pattern?.covers(topic) === true))
@@ -194,6 +147,5 @@ export class DurableTopics {
 
 function createDurable({ name, topic }: DurableSubscription, servesFromMs: number): Durable {
   const pattern = hasWildcard(topic) ? DestinationPattern.parse(topic) : undefined;
-  const conversion = { converts: false, awaited: null, replaced: null, failuresMs: [] };
-  return { name, topic, pattern, servesFromMs, refusal: null, ...conversion };
+  return { name, topic, pattern, servesFromMs, refusal: null };
 }

@@ -116,6 +116,10 @@ export class HeldMessages<M extends BridgedMessage> {
     this.leftCount++;
   }
 
+  hasUnconvertible(queue: string): boolean {
+    return this.#unconvertible.has(queue);
+  }
+
   /** Notes that a message names a destination outside the subscription's pattern. The message itself is not kept. */
   noteUnknown(pattern: string, { message }: RemoteDelivery<M>, nowMs: number): void {
     const cause = `the last one names "${escapeControls(message.destination.slice(0, shownLengthMax))}"`;

@@ -1,7 +1,5 @@
 import type { RecentIds } from './bridge-memory.ts';
 import type { BridgeAction, BridgedMessage, ConnectionFault, RemoteDelivery } from './bridge-types.ts';
-import { bodyKeyOf } from './message-bodies.ts';
-import type { FoundBody } from './message-bodies.ts';
 
 /** A request without an answer counts as failed after this time. */
 const timeoutMs = 30_000;
@@ -10,15 +8,24 @@ const pauseMs = 1000;
 /** ActiveMQ remembers each subscription until its connection ends. */
 const requestsPerConnection = 1000;
 
+interface Released<M> {
+  readonly delivery: RemoteDelivery<M>;
+  /** No body was found, so the message is as it has arrived. */
+  readonly isUnconvertible: boolean;
+}
+
 /**
- * Gets the body of a queue's map or object message from an ActiveMQ, by browsing for that one message with conversion.
- * A browser also sees the messages that a consumer holds.
+ * Gets the bodies of map and object messages from an ActiveMQ's queues, for subscriptions that do not convert. It holds
+ * each message without a body, and browses for that one message with conversion: a browser also sees the messages that
+ * a consumer holds. The subscription's later messages wait behind it, and so keep their order.
  *
  * Invariant: the connection has one request at a time. So if ActiveMQ ends it, that message is unconvertible.
  */
 export class QueueBrowser<M extends BridgedMessage> {
   readonly #unconvertible: RecentIds;
   readonly #nextConnection: () => number;
+  /** The waiting messages by subscription. No list is empty. */
+  readonly #lines = new Map<string, RemoteDelivery<M>[]>();
   #connection: number | null = null;
   #request: { readonly id: string; readonly key: string; readonly untilMs: number } | null = null;
   /** The answer to the last request. */
@@ -31,25 +38,41 @@ export class QueueBrowser<M extends BridgedMessage> {
     this.#nextConnection = nextConnection;
   }
 
-  /** When `find` is due even if nothing happens; Infinity: never. */
+  /** When `release` is due even if nothing happens; Infinity: never. */
   nextMs(nowMs: number): number {
     return Math.min(...[this.#pausedUntilMs, this.#request?.untilMs ?? 0].filter((ms) => ms > nowMs));
   }
 
-  find(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): FoundBody<M> {
-    const key = bodyKeyOf(delivery);
-    if (this.#found?.key === key) return this.#found.delivery;
-    if (this.#request !== null && nowMs >= this.#request.untilMs) this.handleAnswer(this.#request.id, null, out);
-    if (this.#unconvertible.has(key)) return 'none';
-    if (this.#request !== null || nowMs < this.#pausedUntilMs) return 'wait';
-    const id = `browse-${++this.#count}`;
-    this.#request = { id, key, untilMs: nowMs + timeoutMs };
-    this.#connection ??= this.#nextConnection();
-    const { destination } = delivery.message;
-    const selector = `JMSMessageID = '${delivery.id.replaceAll("'", "''")}'`;
-    const subscription = { id, destination, selector, prefetch: 2, acknowledges: false, converts: true, browses: true };
-    out.push({ type: 'subscribe', connection: this.#connection, subscription });
-    return 'wait';
+  /** Returns false if the message need not wait. */
+  hold(delivery: RemoteDelivery<M>): boolean {
+    const line = this.#lines.get(delivery.subscription);
+    if (line === undefined && delivery.lacksBody !== true) return false;
+    if (line === undefined) this.#lines.set(delivery.subscription, [delivery]);
+    else line.push(delivery);
+    return true;
+  }
+
+  /** Returns the messages that need not wait any more, and drops those of the subscriptions that are not open. */
+  release(isOpen: (subscription: string) => boolean, nowMs: number, out: BridgeAction<M>[]): readonly Released<M>[] {
+    const released: Released<M>[] = [];
+    for (const [subscription, line] of [...this.#lines]) {
+      if (!isOpen(subscription)) {
+        this.#lines.delete(subscription);
+        continue;
+      }
+      const before = released.length;
+      for (const delivery of line) {
+        const found = delivery.lacksBody === true ? this.#find(delivery, nowMs, out) : delivery;
+        if (found === 'wait') break;
+        if (found === 'none') released.push({ delivery, isUnconvertible: true });
+        else released.push({ delivery: { ...found, subscription, ack: delivery.ack }, isUnconvertible: false });
+      }
+      if (line.splice(0, released.length - before).length === 0) continue;
+      // A subscription that has had its turn goes to the end.
+      this.#lines.delete(subscription);
+      if (line.length > 0) this.#lines.set(subscription, line);
+    }
+    return released;
   }
 
   /** `delivery` null: the browser has not found the message. The answers of other subscriptions are ignored. */
@@ -71,5 +94,22 @@ export class QueueBrowser<M extends BridgedMessage> {
     if (fault === 'destination') this.#pausedUntilMs = nowMs + pauseMs;
     else if (this.#request !== null) this.#unconvertible.add(this.#request.key);
     this.#connection = this.#request = null;
+  }
+
+  /** Returns the converted copy of the message, `wait` if that may still come, or `none`. */
+  #find(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): RemoteDelivery<M> | 'wait' | 'none' {
+    const key = `${delivery.message.destination} ${delivery.id}`;
+    if (this.#found?.key === key) return this.#found.delivery;
+    if (this.#request !== null && nowMs >= this.#request.untilMs) this.handleAnswer(this.#request.id, null, out);
+    if (this.#unconvertible.has(key)) return 'none';
+    if (this.#request !== null || nowMs < this.#pausedUntilMs) return 'wait';
+    const id = `browse-${++this.#count}`;
+    this.#request = { id, key, untilMs: nowMs + timeoutMs };
+    this.#connection ??= this.#nextConnection();
+    const { destination } = delivery.message;
+    const selector = `JMSMessageID = '${delivery.id.replaceAll("'", "''")}'`;
+    const subscription = { id, destination, selector, prefetch: 2, acknowledges: false, converts: true, browses: true };
+    out.push({ type: 'subscribe', connection: this.#connection, subscription });
+    return 'wait';
   }
 }

@@ -1,6 +1,6 @@
 import { DestinationPattern, hasWildcard, isComposite, isTopicDemand, LinkCredit, LinkFilter } from '@lockstep/core';
 import type { LinkMessage } from '@lockstep/core';
-import { homeBrokerOf, isTemporary } from '@lockstep/kernel';
+import { destinationName, homeBrokerOf, isTemporary } from '@lockstep/kernel';
 
 import { RecentIds } from './bridge-memory.ts';
 import type {
@@ -11,39 +11,40 @@ import type {
   ConnectionFault,
   RemoteDelivery,
   RemoteEvent,
-  RemoteSubscription,
 } from './bridge-types.ts';
 import { DurableTopics } from './durable-topics.ts';
 import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { removeCovered } from './local-demand-view.ts';
 import type { LocalDemandView } from './local-demand-view.ts';
-import { bodyKeyOf, MessageBodies } from './message-bodies.ts';
-import type { BodyFinder } from './message-bodies.ts';
 import { QueueBrowser } from './queue-browser.ts';
 import { TopicNumbers } from './remote-demand-view.ts';
 import { RemoteSubscriptions } from './remote-subscriptions.ts';
 import type { WantedSubscription } from './remote-subscriptions.ts';
-import { TopicTwins } from './topic-twins.ts';
 
-/** How long an obstacle is reported that has concerned a single message. */
+/** How long a failure of reply addresses is reported. */
 const reportedMs = 60_000;
 /**
  * At an ActiveMQ, an ordinary subscription continues this long beside its durable successor, so that the messages on
  * their way arrive. RabbitMQ has no message ids by which the link could drop the second copies.
  */
 const overlapMs = 1000;
+/** ActiveMQ's error for a second connection with the same `client-id`. */
+const nameInUse = /already connected/;
+
+type FetchMessage<M> = Extract<
+  LinkMessage<M>,
+  { type: 'hello' | 'demand' | 'grant' | 'closeCredit' | 'progress' | 'taken' }
+>;
+type FetchEvent<M> = Exclude<RemoteEvent<M>, { type: 'opened' | 'advisory' }>;
 
 /**
  * The half of a `Bridge` that fetches messages from another product. It decides from the demand here what to subscribe
  * to, and gives the link each message that arrives.
  *
  * Only a subscription that *converts* gets the bodies of an ActiveMQ's map and object messages, and ActiveMQ ends its
- * connection at an object whose class it does not trust. Each kind of subscription has its own way past such an object:
- *
- *   queue            It converts until its connection fails. From then on, `QueueBrowser` gets each missing body.
- *   durable topic    It converts from the first missing body until its connection fails (`DurableTopics.judge`).
- *   other topic      It never converts, and `TopicTwins` gets the missing bodies.
+ * connection at an object whose class it does not trust. So a queue's subscription converts until its connection fails.
+ * From then on, `QueueBrowser` gets each missing body.
  */
 export class RemoteFetches<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
@@ -53,11 +54,7 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #ordinary: RemoteSubscriptions<M>;
   readonly #durable: RemoteSubscriptions<M>;
   readonly #durableTopics: DurableTopics;
-  readonly #bodies = new MessageBodies<M>();
   readonly #browser: QueueBrowser<M>;
-  readonly #twins: TopicTwins<M>;
-  /** Whether the remote broker is an ActiveMQ that can convert. It needs the same library to report its consumers. */
-  readonly #canConvert: boolean;
   /** The names and patterns of the queues whose subscriptions do not convert any more. */
   readonly #browsedQueues = new Set<string>();
   /** How many queue messages the link allows the bridge to give it. */
@@ -67,8 +64,8 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #topicNumbers: TopicNumbers;
   /** The transferred messages of ActiveMQ's topics, each with its `#sourceOf`. Subscriptions can overlap. */
   readonly #topicTransfers = new RecentIds();
-  /** The obstacles that have concerned single messages, by kind and destination. */
-  readonly #reports = new Map<string, { readonly obstacle: BridgeObstacle; readonly untilMs: number }>();
+  /** The last failure of a reply address; null: there was none. */
+  #replyFailure: { readonly cause: string; readonly atMs: number } | null = null;
   /** The names and patterns that `#ordinary` should have. */
   #ordinaryNames: ReadonlySet<string> = new Set();
   /** The topics of the last `keepTopics`, as one text; null: there was none. */
@@ -78,17 +75,14 @@ export class RemoteFetches<M extends BridgedMessage> {
 
   constructor(options: BridgeOptions<M>, localDemand: LocalDemandView, nextConnection: () => number) {
     const { peer, link, openedMs, drains, memory, store, recorded } = options;
-    const { unconvertible } = memory;
     const isActiveMq = options.product === 'activemq';
     this.#options = options;
     this.#localDemand = localDemand;
-    this.#canConvert = isActiveMq && options.reportsConsumers;
     this.#fetchedMessages = new FetchedMessages(peer, link, openedMs);
     this.#drained = drains.length === 0 ? null : new LinkFilter({ include: drains, exclude: [] });
     this.#topicNumbers = new TopicNumbers(openedMs);
-    this.#durableTopics = new DurableTopics({ recorded, overlapMs: isActiveMq ? overlapMs : 0, unconvertible });
-    this.#browser = new QueueBrowser(unconvertible, nextConnection);
-    this.#twins = new TopicTwins(memory.convertedTopics, nextConnection);
+    this.#durableTopics = new DurableTopics({ recorded, overlapMs: isActiveMq ? overlapMs : 0 });
+    this.#browser = new QueueBrowser(memory.unconvertible, nextConnection);
     const common = {
       returnsOnUnsubscribe: isActiveMq,
       store,
@@ -114,22 +108,27 @@ export class RemoteFetches<M extends BridgedMessage> {
   /** When `flush` is due even if nothing happens; Infinity: never. */
   nextMs(nowMs: number): number {
     if (!this.#fetchedMessages.isOpen) return Infinity;
-    const parts = [this.#ordinary, this.#durable, this.#browser, this.#twins];
+    const parts = [this.#ordinary, this.#durable, this.#browser];
     return Math.min(Math.max(this.#updateMs, nowMs + 1), ...parts.map((part) => part.nextMs(nowMs)));
   }
 
   obstacles(nowMs: number): readonly BridgeObstacle[] {
-    for (const [key, { untilMs }] of this.#reports) if (nowMs >= untilMs) this.#reports.delete(key);
+    const failure = this.#replyFailure;
+    const causes = failure !== null && nowMs < failure.atMs + reportedMs ? [failure.cause] : [];
     return [
       ...this.#ordinary.obstacles(nowMs),
       ...this.#durable.obstacles(nowMs).filter(({ destination }) => !this.#durableTopics.isRefused(destination)),
       ...this.#durableTopics.obstacles,
-      ...[...this.#reports.values()].map(({ obstacle }) => obstacle),
+      ...causes.map((cause) => ({
+        destination: destinationName('temp-queue', '>'),
+        kind: 'no-reply-address' as const,
+        cause,
+      })),
     ];
   }
 
-  /** Handles the link's messages that concern fetching. `#localDemand` must already have a `demand`. */
-  handleLinkMessage(message: LinkMessage<M>, nowMs: number, out: BridgeAction<M>[]): void {
+  /** A `demand` must already be applied to the `LocalDemandView`. */
+  handleLinkMessage(message: FetchMessage<M>, nowMs: number, out: BridgeAction<M>[]): void {
     switch (message.type) {
       case 'hello':
         if (this.receives) this.#fetchedMessages.begin(out);
@@ -150,12 +149,11 @@ export class RemoteFetches<M extends BridgedMessage> {
       case 'taken':
         this.#handleOutcomes(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);
         break;
-      default:
     }
   }
 
   /** Ignores the events of connections and subscriptions that are not its own. */
-  handleRemoteEvent(event: RemoteEvent<M>, nowMs: number, out: BridgeAction<M>[]): void {
+  handleRemoteEvent(event: FetchEvent<M>, nowMs: number, out: BridgeAction<M>[]): void {
     switch (event.type) {
       case 'message':
         this.#handleMessage(event.delivery, nowMs, out);
@@ -167,7 +165,7 @@ export class RemoteFetches<M extends BridgedMessage> {
         this.#transferReply(event.delivery, out);
         break;
       case 'noReplyAddress':
-        this.#report({ destination: '/temp-queue/>', kind: 'no-reply-address', cause: event.reason }, nowMs);
+        this.#replyFailure = { cause: event.reason, atMs: nowMs };
         break;
       case 'recorded':
         this.#durableTopics.setRecorded(event.subscriptions);
@@ -190,9 +188,8 @@ export class RemoteFetches<M extends BridgedMessage> {
         break;
       }
       case 'closed':
-        this.#handleClosed(event.connection, event.reason, event.fault, nowMs, out);
+        this.#handleClosed(event.connection, event.reason, event.fault, nowMs);
         break;
-      default:
     }
   }
 
@@ -200,14 +197,16 @@ export class RemoteFetches<M extends BridgedMessage> {
     if (nowMs >= this.#updateMs) this.#update(nowMs, out);
     // The bridge subscribes only after the link has accepted the series of the fetched messages.
     if (!this.#fetchedMessages.isOpen) return;
-    this.#bodies.release(
-      (id) => this.#finderOf(id, nowMs, out),
-      (delivery, isUnconverted) => this.#receive(delivery, isUnconverted, nowMs, out),
-    );
-    // A twin should begin before its subscription.
-    this.#twins.flush(nowMs, out);
+    const isOpen = (id: string): boolean => this.#ordinary.findOpen(id) !== undefined;
+    for (const { delivery, isUnconvertible } of this.#browser.release(isOpen, nowMs, out))
+      this.#receive(delivery, isUnconvertible, nowMs, out);
     this.#ordinary.flush(nowMs, out);
     this.#durable.flush(nowMs, out);
+  }
+
+  /** The queue's consumers at ActiveMQ have changed. They rank above the link, and may take its unconvertible objects. */
+  giveBackObjects(queue: string, nowMs: number): void {
+    this.#ordinary.giveBackUnconvertible(queue, nowMs);
   }
 
   /** The link is down. */
@@ -247,7 +246,6 @@ export class RemoteFetches<M extends BridgedMessage> {
       wanted.set(name, { selector: null, prefetch, isShared: false, converts: converts(name) });
     this.#ordinaryNames = new Set(wanted.keys());
     this.#ordinary.setWanted(wanted);
-    if (this.#canConvert) this.#twins.setWanted([...wanted.keys()].filter(isTopicDemand));
   }
 
   /** Does nothing while the demand is unknown, because all durable subscriptions would seem to be needless. */
@@ -266,8 +264,8 @@ export class RemoteFetches<M extends BridgedMessage> {
     if (text !== this.#keptTopics) out.push({ type: 'keepTopics', topics });
     this.#keptTopics = text;
     const subscriptions = new Map<string, WantedSubscription>();
-    for (const { name, topic, converts } of this.#durableTopics.subscriptions)
-      subscriptions.set(topic, { selector: null, prefetch, isShared: false, converts, durableName: name });
+    for (const { name, topic } of this.#durableTopics.subscriptions)
+      subscriptions.set(topic, { selector: null, prefetch, isShared: false, converts: false, durableName: name });
     this.#durable.setWanted(subscriptions);
   }
 
@@ -283,24 +281,17 @@ export class RemoteFetches<M extends BridgedMessage> {
     return listed.filter((name) => patterns.some((pattern) => pattern?.overlaps(name) === true));
   }
 
-  #handleClosed(
-    connection: number,
-    reason: string,
-    fault: ConnectionFault,
-    nowMs: number,
-    out: BridgeAction<M>[],
-  ): void {
+  #handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#browser.handleClosed(connection, fault, nowMs);
-    this.#twins.handleClosed(connection, nowMs);
-    const isConverting = ({ converts }: RemoteSubscription): boolean =>
-      converts && this.#canConvert && fault === 'unknown';
-    const queues = this.#ordinary.openOn(connection).filter(isConverting);
-    const topics = this.#durable.openOn(connection).filter(isConverting);
-    // The messages that were converted before the failure must be stored, or the next attempt would get no further.
-    if (topics.length > 0) this.#durable.flush(nowMs, out);
+    const mayBeObject = this.#options.product === 'activemq' && fault === 'unknown';
+    const queues = mayBeObject ? this.#ordinary.openOn(connection).filter(({ converts }) => converts) : [];
     for (const { destination } of queues) this.#browsedQueues.add(destination);
-    for (const { destination } of topics) this.#durableTopics.handleFailedConversion(destination, nowMs);
-    if (queues.length + topics.length > 0) this.#updateMs = 0;
+    // Without a connection of its own, the topic can still use a shared one. But ActiveMQ refuses the name of a durable
+    // subscription only until it notices that the previous connection is dead.
+    const isUnreachable = this.#options.product === 'activemq' && fault === 'destination' && !nameInUse.test(reason);
+    const refused = isUnreachable ? this.#durable.openOn(connection) : [];
+    for (const { destination } of refused) this.#durableTopics.handleRefused(destination, reason);
+    if (queues.length + refused.length > 0) this.#updateMs = 0;
     this.#ordinary.handleClosed(connection, reason, fault, nowMs);
     this.#durable.handleClosed(connection, reason, fault, nowMs);
   }
@@ -309,37 +300,28 @@ export class RemoteFetches<M extends BridgedMessage> {
   #handleMessage(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const id = delivery.subscription;
     const subscription = this.#subscriptionsOf(id).findOpen(id);
-    if (subscription === undefined) {
-      // If neither knows the subscription, the bridge has ended it, and the remote broker takes the message back.
-      this.#browser.handleAnswer(id, delivery, out);
-      return this.#twins.receive(delivery, nowMs);
-    }
-    const mayWait = this.#canConvert && !subscription.converts && subscription.durableName === undefined;
-    if (!mayWait || !this.#bodies.hold(delivery, nowMs)) this.#receive(delivery, false, nowMs, out);
-  }
-
-  #finderOf(id: string, nowMs: number, out: BridgeAction<M>[]): BodyFinder<M> | null {
-    const subscribed = this.#ordinary.findOpen(id)?.destination;
-    if (subscribed === undefined) return null;
-    if (isTopicDemand(subscribed)) return (delivery, sinceMs) => this.#twins.find(subscribed, delivery, sinceMs, nowMs);
-    // A message that names a false destination is left to `#receive`.
-    return (delivery) =>
-      mayComeFrom(subscribed, delivery.message.destination) ? this.#browser.find(delivery, nowMs, out) : 'none';
+    // If it is not the browser's either, the bridge has ended the subscription, and the remote broker takes the message
+    // back.
+    if (subscription === undefined) return this.#browser.handleAnswer(id, delivery, out);
+    const { converts, destination } = subscription;
+    const isBrowsed = !converts && this.#browsedQueues.has(destination);
+    // A message that names a false destination cannot be found.
+    const mayWait = isBrowsed && (!hasWildcard(destination) || mayComeFrom(destination, delivery.message.destination));
+    if (!mayWait || !this.#browser.hold(delivery)) this.#receive(delivery, false, nowMs, out);
   }
 
   /**
-   * Handles a message of an open subscription. `isUnconverted`: it lacks a body, and none was found. The first case
+   * Handles a message of an open subscription. `isUnconvertible`: it lacks a body, and none was found. The first case
    * that applies decides:
    *
    * 1. Its destination can't be true: the message is reported as an obstacle, and not stored.
    * 2. The subscription `defers` it, because it has already got that message from another queue of its pattern, or has
    *    deferred an earlier one of this queue. The next subscription gets the message.
    * 3. It is an unwanted message of a topic, or is already stored: it is only acknowledged.
-   * 4. It is a queue's unconverted message: it stays at the remote broker.
-   * 5. Its durable subscription is about to be replaced by one that converts, which gets the message.
-   * 6. Otherwise the subscription holds it until `#transfer` gives it to the link.
+   * 4. It is unconvertible: it stays at the remote broker.
+   * 5. Otherwise the subscription holds it until `#transfer` gives it to the link.
    */
-  #receive(received: RemoteDelivery<M>, isUnconverted: boolean, nowMs: number, out: BridgeAction<M>[]): void {
+  #receive(received: RemoteDelivery<M>, isUnconvertible: boolean, nowMs: number, out: BridgeAction<M>[]): void {
     const subscriptions = this.#subscriptionsOf(received.subscription);
     const { destination: subscribed, durableName } = subscriptions.findOpen(received.subscription)!;
     const { broker, peer, memory, product } = this.#options;
@@ -358,24 +340,9 @@ export class RemoteFetches<M extends BridgedMessage> {
       (path.includes(broker) ||
         this.#targetsOf(delivery).length === 0 ||
         this.#durableTopics.isOwnedByOther(delivery, durableName, nowMs));
-    // Conversion changes the digests, so a durable subscription's converted message is also remembered without them.
-    const isStored =
-      memory.stored.has(idOf(delivery)) || (delivery.content === 'missing' && memory.stored.has(bodyKeyOf(delivery)));
-    if (isUnwanted || isStored) return subscriptions.acknowledge(delivery, out);
-    if (isUnconverted && !isTopic) return subscriptions.skipUnconvertible(delivery);
-    const isJudged = this.#canConvert && durableName !== undefined;
-    const verdict = isJudged ? this.#durableTopics.judge(subscribed, delivery, nowMs) : 'take';
-    if (verdict === 'leave') {
-      this.#updateMs = 0;
-      return;
-    }
-    if (isUnconverted || verdict === 'no-body')
-      this.#report({ destination: subscribed, kind: 'no-body', cause: 'ActiveMQ has not converted it' }, nowMs);
-    subscriptions.receive(delivery, nowMs, out);
-  }
-
-  #report(obstacle: BridgeObstacle, nowMs: number): void {
-    this.#reports.set(`${obstacle.kind} ${obstacle.destination}`, { obstacle, untilMs: nowMs + reportedMs });
+    if (isUnwanted || memory.stored.has(idOf(delivery))) subscriptions.acknowledge(delivery, out);
+    else if (isUnconvertible) subscriptions.skipUnconvertible(delivery);
+    else subscriptions.receive(delivery, nowMs, out);
   }
 
   /** The brokers with demand for a topic's message, except those on its path. */
@@ -443,8 +410,6 @@ export class RemoteFetches<M extends BridgedMessage> {
       // same id. An ordinary subscription to a topic gets nothing again.
       const mayReturn = !isTopicDemand(destination) || subscriptions === this.#durable;
       if (refusal === null && product === 'activemq' && mayReturn) memory.stored.add(idOf(delivery));
-      if (refusal === null && subscriptions === this.#durable && delivery.content === 'converted')
-        memory.stored.add(bodyKeyOf(delivery));
       subscriptions.handleReply(outcome, nowMs, out);
     }
   }

@@ -246,6 +246,11 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#busy.add(subscription);
   }
 
+  /** Renews the subscriptions that hold unconvertible messages of the queue, so that ActiveMQ offers these again. */
+  giveBackUnconvertible(queue: string, nowMs: number): void {
+    for (const one of this.#byId.values()) if (one.held.hasUnconvertible(queue)) this.#end(one, nowMs);
+  }
+
   /**
    * Reports a message of an open subscription whose destination is unknown, and leaves it unacknowledged. A topic's
    * message is acknowledged all the same, because a topic keeps nothing.
@@ -311,8 +316,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   flush(nowMs: number, out: BridgeAction<M>[]): void {
     if (nowMs >= this.#reviewMs) this.#review(nowMs);
     if (this.#isStale)
-      for (const subscription of this.#byId.values())
-        if (!this.#isWanted(subscription) || this.#mayBeginToConvert(subscription)) this.#end(subscription, nowMs);
+      for (const subscription of this.#byId.values()) if (!this.#isWanted(subscription)) this.#end(subscription, nowMs);
     for (const subscription of this.#busy) this.#renewForCopies(subscription, nowMs);
     for (const subscription of this.#busy) this.#advance(subscription, nowMs, out);
     if (this.#isStale) this.#subscribeAll(nowMs, out);
@@ -380,8 +384,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       if (returnsOnUnsubscribe && isTopicDemand(subscription.destination))
         for (const delivery of held.discard(isDuplicate)) this.acknowledge(delivery, out);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
-      if (this.#needsRenewal(subscription, nowMs) || this.#mayBeginToConvert(subscription))
-        this.#end(subscription, nowMs);
+      if (this.#needsRenewal(subscription, nowMs)) this.#end(subscription, nowMs);
       else if (held.bytes === 0) this.#busy.delete(subscription);
     }
     if (held.inFlight > 0 || subscription.state === 'open' || subscription.state === 'closing') return;
@@ -425,11 +428,6 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     if (larger < prefetch * 2) return false;
     memory.prefetch.set(destination, larger);
     return true;
-  }
-
-  /** A subscription that should convert is renewed only when it has acknowledged all that it holds. */
-  #mayBeginToConvert({ destination, converts, held }: Subscription<M>): boolean {
-    return !converts && held.bytes === 0 && this.#wanted.get(destination)?.converts === true;
   }
 
   /**

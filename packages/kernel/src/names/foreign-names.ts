@@ -147,6 +147,11 @@ export function toActiveMqName(name: string): string {
   return scheme === undefined ? name : scheme + bareName(name);
 }
 
+/** Whether the text of ActiveMQ's ERROR says that a temporary destination is gone. One of its forms is only the name. */
+export function isDeletedTemporaryError(text: string): boolean {
+  return /^temp-(?:queue|topic):\/\/\S*$|^The destination temp-\S* does not exist/.test(text);
+}
+
 /** Converts `queue://N` or `topic://N`. `kind` applies to a name without such a scheme. */
 export function fromActiveMqName(text: string, kind: 'queue' | 'topic'): string {
   const [, written = kind, bare = text] = /^(queue|topic):\/\/(.*)$/s.exec(text) ?? [];

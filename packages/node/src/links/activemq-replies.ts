@@ -1,5 +1,5 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import type { RemoteDelivery, RemoteEvent } from '@lockstep/federation';
+import type { ConnectionAction, RemoteDelivery, RemoteEvent } from '@lockstep/federation';
 import {
   bareName,
   destinationName,
@@ -14,9 +14,13 @@ import {
 import type { Clock } from '@lockstep/kernel';
 import { isLockstepTemporary } from '@lockstep/stomp-server';
 
-import type { RemoteConnection } from './remote-connection.ts';
-
 type Event = RemoteEvent<ForwardedMessage>;
+
+/** A `RemoteConnection`. */
+interface Connection {
+  perform(action: ConnectionAction<ForwardedMessage>): void;
+  end(): void;
+}
 
 /** STOMP deletes a temporary destination only with its connection, so the oldest connection ends when all are full. */
 const addressesPerConnection = 500;
@@ -37,14 +41,14 @@ export interface ActiveMqRepliesPorts {
   readonly receives: boolean;
   /** Whether ActiveMQ can send map and object messages as JSON. */
   readonly converts: boolean;
-  readonly connect: (report: (event: Event) => void) => RemoteConnection;
+  readonly connect: (report: (event: Event) => void) => Connection;
   /** Gets the events `reply` and `noReplyAddress`. */
   readonly report: (event: Event) => void;
 }
 
 /** A connection, and the temporary destinations that it owns. */
 interface Owner {
-  readonly connection: RemoteConnection;
+  readonly connection: Connection;
   /** The connection's id at ActiveMQ; empty until it is open. */
   session: string;
   /** By the name here. */
@@ -166,30 +170,24 @@ export class ActiveMqReplies {
   }
 
   #handleEvent(owner: Owner, event: Event): void {
-    switch (event.type) {
-      case 'opened':
-        owner.session = event.session;
-        break;
-      case 'receipt':
-        stopWaiting(this.#bySubscription.get(event.id));
-        break;
-      case 'message': {
-        const { delivery } = event;
-        const address = this.#bySubscription.get(delivery.subscription);
-        if (address === undefined) break;
-        const message = { ...delivery.message, destination: plainName(address.local) };
-        this.#ports.report({ type: 'reply', delivery: { ...delivery, message } });
-        break;
-      }
-      case 'refused':
-      case 'closed':
-        if ([...owner.addresses.values()].some(({ waiting }) => waiting !== null))
-          this.#pausedUntilMs = this.#ports.clock.monotonicMs() + pauseMs;
-        this.#ports.report({ type: 'noReplyAddress', reason: event.reason });
-        this.#remove(owner);
-        break;
-      default:
-    }
+    if (event.type === 'opened') owner.session = event.session;
+    else if (event.type === 'receipt') stopWaiting(this.#bySubscription.get(event.id));
+    else if (event.type === 'message') this.#receive(event.delivery);
+    else if (event.type === 'refused' || event.type === 'closed') this.#fail(owner, event.reason);
+  }
+
+  #receive(delivery: RemoteDelivery<ForwardedMessage>): void {
+    const address = this.#bySubscription.get(delivery.subscription);
+    if (address === undefined) return;
+    const message = { ...delivery.message, destination: plainName(address.local) };
+    this.#ports.report({ type: 'reply', delivery: { ...delivery, message } });
+  }
+
+  #fail(owner: Owner, reason: string): void {
+    if ([...owner.addresses.values()].some(({ waiting }) => waiting !== null))
+      this.#pausedUntilMs = this.#ports.clock.monotonicMs() + pauseMs;
+    this.#ports.report({ type: 'noReplyAddress', reason });
+    this.#remove(owner);
   }
 
   #remove(owner: Owner): void {

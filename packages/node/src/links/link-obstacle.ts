@@ -6,6 +6,14 @@ export interface LinkObstacle extends BridgeObstacle {
   readonly link: string;
 }
 
+const raiseLimit = 'raise `limits.bodyBytes` on all nodes and restart them';
+const trustClass =
+  "give ActiveMQ the object's class, add its package to `org.apache.activemq.SERIALIZABLE_PACKAGES`, and restart it";
+const allowDurable =
+  "allow the link's user durable subscriptions there, or subscribe to fewer topics with a pattern. The link tries again by itself";
+const allowTemporary =
+  "ActiveMQ's log has the reason: the link's user must be allowed to create and read temporary destinations, and a reply must not be an object of an untrusted class";
+
 /** Cause and remedy in words. `isOutgoing`: the messages wait here, not at the other broker. */
 export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean; reason: string; remedy: string } {
   const { link, destination, kind } = obstacle;
@@ -16,12 +24,6 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
   const incoming = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
     return { isOutgoing: false, reason: `link ${link} ${what} (${cause})`, remedy };
   };
-  const outgoing = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
-    return { isOutgoing: true, reason: `the other broker of link ${link} ${what} (${cause}): they stay here`, remedy };
-  };
-  const raiseLimit = 'raise `limits.bodyBytes` on all nodes and restart them';
-  const trustClass =
-    "give ActiveMQ the object's class, add its package to `org.apache.activemq.SERIALIZABLE_PACKAGES`, and restart it";
   const takeOut = `stop the link with \`lockstep pause ${link}\`, take them out of the queue at the other broker, and run \`lockstep resume ${link}\``;
   switch (kind) {
     case 'full':
@@ -39,14 +41,12 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
     case 'unconvertible':
       return incoming(
         `leaves object messages of ${destination} at ActiveMQ, which cannot convert them to JSON`,
-        `${trustClass}; or ${takeOut}. The other messages pass`,
+        `start a consumer for them at ActiveMQ; or ${trustClass}. The other messages pass`,
       );
-    case 'no-body':
-      return incoming(`may have delivered a map or object message of ${destination} without its body`, trustClass);
     case 'not-durable':
       return incoming(
         `has no durable subscription to ${destination} at the other broker, so durable subscribers here miss its messages while the link is down`,
-        "allow the link's user durable subscriptions there, or subscribe to fewer topics with a pattern. The link tries again by itself",
+        allowDurable,
       );
     case 'not-deleted':
       return incoming(
@@ -56,7 +56,7 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
     case 'no-reply-address':
       return incoming(
         'cannot bring the replies to some requests, because ActiveMQ has refused or ended their temporary destinations',
-        "ActiveMQ's log has the reason: the link's user must be allowed to create and read temporary destinations, and a reply must not be an object of an untrusted class",
+        allowTemporary,
       );
     case 'unknown-destination':
       return incoming(
@@ -73,6 +73,21 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
         `has no subscription to ${destination}, because the other broker refuses or ends it, so its messages stay there`,
         "that broker's log has the reason: check the name, and the permissions and connection limit of the link's user. The link tries again by itself",
       );
+    case 'refused':
+    case 'message-refused':
+    case 'unconfirmed':
+      return describeOutgoing({ link, destination, cause }, kind);
+  }
+}
+
+function describeOutgoing(
+  { link, destination, cause }: Omit<LinkObstacle, 'kind'>,
+  kind: 'refused' | 'message-refused' | 'unconfirmed',
+): ReturnType<typeof describeObstacle> {
+  const outgoing = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
+    return { isOutgoing: true, reason: `the other broker of link ${link} ${what} (${cause}): they stay here`, remedy };
+  };
+  switch (kind) {
     case 'refused':
       return outgoing(
         `refuses messages of ${destination}`,

@@ -2,14 +2,8 @@ import { crc32 } from 'node:zlib';
 
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
-import type {
-  ConnectionAction,
-  ConnectionFault,
-  RemoteDelivery,
-  RemoteEvent,
-  RemoteSubscription,
-} from '@lockstep/federation';
-import { isTemporary } from '@lockstep/kernel';
+import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
+import { isDeletedTemporaryError, isTemporary } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
@@ -33,8 +27,6 @@ const probeId = 'probe';
 const subscriptionPriority = -5;
 /** Names the brokers that have forwarded the message. */
 const pathHeader = 'lockstep-path';
-/** The two forms of ActiveMQ's error for a reply whose requester has gone. The first is only the destination. */
-const deletedTemporary = /^temp-(?:queue|topic):\/\/\S*$|^The destination temp-\S* does not exist/;
 
 type Action = ConnectionAction<ForwardedMessage>;
 
@@ -243,7 +235,7 @@ export class RemoteConnection {
     // The frame is an error. If it answers a SUBSCRIBE, only that subscription fails.
     if (isSubscription) return this.#report({ type: 'refused', subscription: id, reason });
     // Nobody can ever get this reply, so it counts as sent.
-    if (replies !== null && deletedTemporary.test(frame.header('message') ?? ''))
+    if (replies !== null && isDeletedTemporaryError(frame.header('message') ?? ''))
       return id === '' ? undefined : this.#report({ type: 'receipt', connection: this.#id, id });
     // RabbitMQ's errors name no receipt, but a durable subscription is alone on its connection.
     if (rabbit !== null && this.#durable !== null && this.#unconfirmed.has(this.#durable))
@@ -290,7 +282,8 @@ export class RemoteConnection {
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
       message,
       bytes: message.headerBlock.length + message.body.length,
-      content: replies === null ? undefined : contentOf(frame),
+      // ActiveMQ gives only a bytes message a `content-length`.
+      lacksBody: replies !== null && frame.body.length === 0 && !frame.hasContentLength,
       isCopy: replies !== null && frame.header('original-destination') !== undefined,
     };
     this.#report({ type: 'message', delivery });
@@ -376,12 +369,6 @@ export class RemoteConnection {
     this.#client?.destroy();
     this.#report({ type: 'closed', connection: this.#id, reason, fault });
   }
-}
-
-/** For a MESSAGE from ActiveMQ, which gives only a bytes message a `content-length`. */
-function contentOf(frame: Frame): RemoteDelivery<unknown>['content'] {
-  if (frame.body.length === 0) return frame.hasContentLength ? undefined : 'missing';
-  return /^jms-(?:map|object)-json$/.test(frame.header('transformation') ?? '') ? 'converted' : undefined;
 }
 
 /**
