@@ -93,12 +93,13 @@ export class ActiveMqReplies {
     return temporaryName(isTemporaryTopic(replyTo) ? 'topic' : 'queue', 1, owner);
   }
 
-  /** Reverses `localReplyTo`; null: the destination is not one of its results. */
+  /** Reverses `localReplyTo`; null: the destination's home is not this link's bridge. */
   remoteNameOf(destination: string): string | null {
     if (homeBrokerOf(destination) !== this.#ports.peer) return null;
     const escaped = bareName(destination).slice('1.'.length, -(sessionEnd + this.#ports.peer).length);
     const name = unescapeNamePart(escaped);
-    return activeMqName.test(name) ? remoteName(destination, name) : null;
+    // A client can make up such a destination. Its messages are dropped like those for any requester that has gone.
+    return remoteName(destination, activeMqName.test(name) ? name : 'ID:nobody:0');
   }
 
   /**
