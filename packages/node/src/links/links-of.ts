@@ -127,6 +127,7 @@ function createKeeper(
     broker: options.broker,
     clock,
     random: options.random.fork('kept subscriptions'),
+    logger: options.log,
     records: () => (log.level < featureLevels.keptSubscriptions ? null : broker.replica.state.links.keptSubscriptions),
     // A number means that the entry is applied.
     record: async (one) => typeof (await work.proposeAndWait((admin) => admin.keepSubscription(one))) === 'number',

@@ -2,7 +2,7 @@ import type { KeptSubscription } from '@lockstep/core';
 import { durableNamePrefix } from '@lockstep/federation';
 import type { DurableSubscription } from '@lockstep/federation';
 import { drawDigits, sleep } from '@lockstep/kernel';
-import type { Clock, Random } from '@lockstep/kernel';
+import type { Clock, Logger, Random } from '@lockstep/kernel';
 
 import { WakeTimer } from '../runner/wake-timer.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
@@ -21,6 +21,7 @@ export interface SubscriptionKeeperPorts {
   readonly broker: string;
   readonly clock: Clock;
   readonly random: Random;
+  readonly logger: Logger;
   /** The committed records by name, the oldest first; null: the feature level allows none. */
   readonly records: () => ReadonlyMap<string, KeptSubscription> | null;
   /** Resolves with true when the record is committed. */
@@ -87,7 +88,10 @@ export class SubscriptionKeeper {
 
   setLinks(links: readonly LinkSettings[]): void {
     const bridged = links.filter(({ peer }) => peer !== 'lockstep');
-    for (const link of bridged) this.#known.set(link.name, link);
+    for (const link of bridged) {
+      if (this.#isActive) this.#warnIfMoved(link);
+      this.#known.set(link.name, link);
+    }
     this.#configured = new Set(bridged.map(({ name }) => name));
     for (const link of this.#wishes.keys()) if (!this.#configured.has(link)) this.#wishes.delete(link);
     this.#failures.clear();
@@ -131,6 +135,17 @@ export class SubscriptionKeeper {
 
   get #records(): readonly KeptSubscription[] {
     return [...(this.#ports.records()?.values() ?? [])];
+  }
+
+  /** The new address may lead to the same broker, where deleting the subscriptions would lose their messages. */
+  #warnIfMoved({ name: link, uri, host }: LinkSettings): void {
+    const before = this.#known.get(link);
+    const names = this.#records.filter((one) => one.link === link).map(({ name }) => name);
+    if (before === undefined || names.length === 0 || (before.uri === uri && before.host === host)) return;
+    this.#ports.logger.warn(
+      `link ${link} has a new address: if it leads to a different broker, delete these durable subscriptions at the previous one: ${names.join(', ')}`,
+      { link },
+    );
   }
 
   #review(): void {
