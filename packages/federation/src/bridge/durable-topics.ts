@@ -2,7 +2,7 @@ import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import type { BridgedMessage, BridgeObstacle, DurableSubscription, RemoteDelivery } from './bridge-types.ts';
 import { removeCovered } from './local-demand-view.ts';
-import { covers } from './remote-subscriptions.ts';
+import { coversName } from './remote-subscriptions.ts';
 
 /** Each durable subscription needs a connection, and ActiveMQ accepts 1,000 by default. */
 const subscriptionsMax = 200;
@@ -97,7 +97,7 @@ export class DurableTopics {
   plan(wanted: readonly string[], mayStay: (topic: string) => boolean): readonly string[] {
     for (const topic of this.#durables.keys()) if (!mayStay(topic)) this.#durables.delete(topic);
     const kept = [...this.#durables.keys()];
-    const all = [...kept, ...removeCovered(wanted).filter((one) => !kept.some((topic) => covers(topic, one)))];
+    const all = [...kept, ...removeCovered(wanted).filter((one) => !kept.some((topic) => coversName(topic, one)))];
     this.#planned = all.slice(0, subscriptionsMax);
     this.#excess = all.slice(subscriptionsMax);
     return this.#planned;

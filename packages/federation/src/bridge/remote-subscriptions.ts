@@ -184,7 +184,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     for (const [destination, cause] of memory.stopped) found.push({ destination, kind: 'stopped', cause });
     for (const [destination, bytes] of memory.full) {
       const refusal = store.refusalOf(destination, bytes);
-      if (refusal !== null && [...this.#wanted.keys()].some((name) => covers(name, destination)))
+      if (refusal !== null && [...this.#wanted.keys()].some((name) => coversName(name, destination)))
         found.push({ destination, kind: 'full', cause: refusal.message });
     }
     for (const destination of this.#failed.list(nowMs))
@@ -488,7 +488,9 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
 
   /** Leaves the full queues out of a pattern, because their messages would take up its whole prefetch. */
   #selectorFor(name: string, { selector }: WantedSubscription): string | null {
-    const full = hasWildcard(name) ? [...this.#options.memory.full.keys()].filter((queue) => covers(name, queue)) : [];
+    const full = hasWildcard(name)
+      ? [...this.#options.memory.full.keys()].filter((queue) => coversName(name, queue))
+      : [];
     if (full.length === 0) return selector;
     const terms = full.map((queue) => `JMSDestination <> '${toActiveMqName(queue).replaceAll("'", "''")}'`);
     return [...(selector === null ? [] : [`(${selector})`]), ...terms].join(' AND ');
@@ -574,7 +576,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 }
 
-export function covers(name: string, queue: string): boolean {
+export function coversName(name: string, queue: string): boolean {
   return name === queue || (hasWildcard(name) && DestinationPattern.parse(name)?.covers(queue) === true);
 }
 

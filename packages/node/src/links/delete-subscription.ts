@@ -7,7 +7,7 @@ import type { Clock } from '@lockstep/kernel';
 import type { LinkConnectorPorts } from './link-connector.ts';
 import { productOf } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
-import { disconnect, durableHeaders } from './remote-connection.ts';
+import { disconnect, remoteDurableHeaders } from './remote-connection.ts';
 
 const timeoutMs = 30_000;
 /** The subscription is gone already (ActiveMQ), or the link's user may not have one (RabbitMQ). */
@@ -41,7 +41,7 @@ function unsubscribe(
 ): Promise<string | null> {
   const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
   const isRabbit = productOf(link, remote) === 'rabbitmq';
-  const headers = [['id', name] as const, ...durableHeaders(name, isRabbit)];
+  const headers = [['id', name] as const, ...remoteDurableHeaders(name, isRabbit)];
   // RabbitMQ deletes only a subscription of this connection. ActiveMQ deletes only one that has no consumer.
   if (isRabbit)
     client.write('SUBSCRIBE', [

@@ -59,7 +59,7 @@ export interface RemoteConnectionPorts {
  * as the connection's `client-id`. RabbitMQ's queue begins like those that it names itself, to match the same
  * permissions.
  */
-export function durableHeaders(name: string, isRabbit: boolean): readonly [string, string][] {
+export function remoteDurableHeaders(name: string, isRabbit: boolean): readonly [string, string][] {
   if (!isRabbit) return [['activemq.subscriptionName', name]];
   return [
     ['durable', 'true'],
@@ -332,7 +332,7 @@ export class RemoteConnection {
     if (selector !== null) headers.push(['selector', selector]);
     if (converts) headers.push(['transformation', 'jms-json']);
     if (durableName !== undefined) {
-      headers.push(...durableHeaders(durableName, this.#ports.rabbit !== null));
+      headers.push(...remoteDurableHeaders(durableName, this.#ports.rabbit !== null));
       this.#durable = id;
     }
     if (browses === true) {

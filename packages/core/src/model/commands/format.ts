@@ -75,6 +75,8 @@ export const commandType = {
   branchSend: 202,
   /** A `KeptSubscription`. Needs feature level 11. */
   keepSubscription: 210,
+  /** A queue, and for some of its messages the position and an earlier expiry time. Needs feature level 11. */
+  shortenExpiries: 230,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */
