@@ -36,6 +36,8 @@ import type { BoundCopy, BoundLink, OwningLink, QueuePlace } from '../state/link
 import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
 import { setFounding } from '../links/founding.ts';
 import type { Founding } from '../links/founding.ts';
+import { readKeptSubscription, writeKeptSubscription } from '../links/kept-subscription.ts';
+import type { KeptSubscription } from '../links/kept-subscription.ts';
 import type { UntoldGap } from '../links/link-command.ts';
 import type { LinkList } from '../links/network-links.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
@@ -62,6 +64,7 @@ const kind = {
   founding: 135,
   /** This kind and the later ones are written from feature level 11 on. */
   paused: 170,
+  keptSubscription: 210,
   keepsOwners: 220,
   owner: 221,
   untoldGap: 222,
@@ -81,6 +84,7 @@ type Item =
   | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
   | { readonly kind: typeof kind.paused; readonly link: string }
+  | { readonly kind: typeof kind.keptSubscription; readonly subscription: KeptSubscription }
   | { readonly kind: typeof kind.keepsOwners }
   /** Follows `keepsOwners`. */
   | { readonly kind: typeof kind.owner; readonly owner: OwningLink }
@@ -102,8 +106,8 @@ type Item =
  */
 export function captureLinkState(state: ReplicatedState): readonly Item[] {
   const { links } = state;
-  if (links.self.incarnation === 0 && links.received.size === 0 && !links.hasQueues && links.paused.size === 0)
-    return [];
+  const hasRecords = links.received.size + links.paused.size + links.keptSubscriptions.size > 0;
+  if (links.self.incarnation === 0 && !links.hasQueues && !hasRecords) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
   for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
@@ -118,6 +122,8 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const link of [...links.paused].toSorted()) items.push({ kind: kind.paused, link });
+  for (const subscription of links.keptSubscriptions.values())
+    items.push({ kind: kind.keptSubscription, subscription });
   if (links.keepsOwners) items.push({ kind: kind.keepsOwners });
   for (const owner of links.owningLinks.values()) if (owner.isKept) items.push({ kind: kind.owner, owner });
   for (const gap of links.untoldGaps.values()) items.push({ kind: kind.untoldGap, gap });
@@ -181,6 +187,9 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
       break;
     case kind.paused:
       writeText(out, item.link);
+      break;
+    case kind.keptSubscription:
+      writeKeptSubscription(out, item.subscription);
       break;
     case kind.keepsOwners:
       break;
@@ -327,6 +336,9 @@ export class LinkItemReader {
         break;
       case kind.paused:
         links.setPaused(readText(input), true);
+        break;
+      case kind.keptSubscription:
+        links.setKeptSubscription(readKeptSubscription(input));
         break;
       case kind.keepsOwners:
         links.keepsOwners = true;
