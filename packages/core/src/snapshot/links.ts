@@ -106,7 +106,7 @@ type Item =
  */
 export function captureLinkState(state: ReplicatedState): readonly Item[] {
   const { links } = state;
-  const hasRecords = links.received.size + links.paused.size + links.keptSubscriptions.size > 0;
+  const hasRecords = links.received.size + links.paused.size + links.keptSubscriptions.size > 0 || links.keepsOwners;
   if (links.self.incarnation === 0 && !links.hasQueues && !hasRecords) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
