@@ -4,55 +4,15 @@ import { join } from 'node:path';
 
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
-import type { Test } from 'tap';
 
 import { lockstep } from '../harness/commands.ts';
-import { ProcessCluster } from '../harness/process-cluster.ts';
-import type { ProcessClusterOptions, ProcessNode } from '../harness/process-cluster.ts';
+import type { ProcessCluster, ProcessNode } from '../harness/process-cluster.ts';
 import { program, ProgramRun } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
-
-async function prepare(t: Test, options: ProcessClusterOptions): Promise<ProcessCluster> {
-  const cluster = await ProcessCluster.prepare(options);
-  t.teardown(() => cluster.stop(!t.passing()));
-  return cluster;
-}
-
-async function startSingle(
-  t: Test,
-  options: ProcessClusterOptions = {},
-): Promise<readonly [ProcessCluster, ProcessNode]> {
-  const cluster = await prepare(t, { nodes: 1, ...options });
-  cluster.revive(cluster.nodes[0]!);
-  return [cluster, await cluster.master()];
-}
-
-function at({ adminPort }: ProcessNode, ...args: string[]): Promise<Ended> {
-  return lockstep(...args, '--admin', `127.0.0.1:${adminPort}`);
-}
-
-async function send({ stompPort }: ProcessNode, destination: string, ...args: string[]): Promise<void> {
-  const { code, stderr } = await lockstep('send', `tcp://127.0.0.1:${stompPort}`, destination, ...args);
-  if (code !== 0) throw new Error(stderr);
-}
-
-interface Listed {
-  readonly id: string;
-  readonly body: string;
-}
-
-async function list({ adminPort }: ProcessNode, queue: string): Promise<readonly Listed[]> {
-  const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/queues/${encodeURIComponent(queue)}/messages`);
-  const { messages = [] } = (await response.json()) as { readonly messages?: readonly Listed[] };
-  return messages.map(({ id, body }) => ({ id, body }));
-}
-
-async function bodies(node: ProcessNode, queue: string): Promise<readonly string[]> {
-  return (await list(node, queue)).map(({ body }) => body);
-}
+import { at, bodies, list, prepare, send, startSingle } from './restore-steps.ts';
 
 /** Makes the durable subscription `c.s`. */
 async function subscribe({ stompPort }: ProcessNode): Promise<void> {
@@ -121,48 +81,6 @@ t.test('an empty node gets the whole state before a link opens, and the other no
   t.same(await bodies(b, '/queue/copies'), ['two \u2028"é', 'three']);
   t.match(await at(branch, 'restore', late, '--yes'), { code: 1, stderr: /no history in common.*`lockstep import`/ });
   t.match(await at(branch, 'restore', late, '--only', 'copies'), { code: 1, stderr: /no history in common/ });
-});
-
-t.test('the other site joins as standby members, and a rehearsal takes no member from the broker', async (t) => {
-  const cluster = await prepare(t, { nodes: 2 });
-  const [a, b] = cluster.nodes as [ProcessNode, ProcessNode];
-  const addressOf = ({ id, peerPort }: ProcessNode): string => `${id}=127.0.0.1:${peerPort}`;
-  const alone = (node: ProcessNode): string[] => ['--members', addressOf(node)];
-  const rolesAt = (node: ProcessNode): Promise<string> =>
-    until('the second member to catch up', async () => {
-      const { members = [], commitIndex } = (await cluster.status(node)) ?? {};
-      const isLevel = members.length === 2 && members.every(({ matchIndex }) => matchIndex === commitIndex);
-      return (
-        isLevel &&
-        members
-          .map(({ id, role }) => `${id} ${role}`)
-          .sort()
-          .join()
-      );
-    });
-  cluster.revive(a, alone(a));
-  cluster.revive(b);
-  await cluster.master(b);
-  await until('the addition', async () => (await at(a, 'members', 'add', addressOf(b), '--standby')).code === 0);
-  await rolesAt(a);
-  const backup = join(cluster.directory, 'backup');
-  await at(a, 'backup', backup);
-  for (const node of cluster.nodes) await cluster.kill(node);
-  for (const node of cluster.nodes) rmSync(node.data, { recursive: true });
-
-  const restored = await lockstep('restore', backup, '--data', a.data, '--node', 'a', '--yes');
-  t.match(restored, { code: 0, stdout: 'other site: b;' });
-  for (const node of cluster.nodes) cluster.revive(node);
-  t.equal(await rolesAt(a), 'a master,b standby');
-
-  await cluster.kill(b);
-  t.match(await lockstep('restore', b.data, '--yes'), { code: 0, stdout: 'other site: a;' });
-  cluster.revive(b, alone(b));
-  await cluster.master(a);
-  await until('the addition', async () => (await at(b, 'members', 'add', addressOf(a), '--standby')).code === 0);
-  await until('the alarm', async () => (await cluster.alarms(b)).some(({ code }) => code === 'two-takeovers'));
-  await send(a, '/queue/q', 'real');
-  t.same([await bodies(a, '/queue/q'), await bodies(b, '/queue/q')], [['real'], []]);
 });
 
 t.test('a running broker gets what it has never had, or what a queue lacks now', async (t) => {
@@ -379,20 +297,6 @@ t.test('an older or unrelated directory does not become the broker in place of a
   await cluster.kill(await cluster.master());
   for (const data of [node.data, join(cluster.directory, 'empty')])
     t.match(await lockstep('restore', file, node.data, '--data', data), { code: 1, stderr: /no history in common/ });
-});
-
-t.test('a restored node has an alarm for each node that has not joined it', async (t) => {
-  const [[old, node], next] = await Promise.all([startSingle(t), prepare(t, {})]);
-  const [a, b, c] = next.nodes as [ProcessNode, ProcessNode, ProcessNode];
-  const file = join(old.directory, 'backup');
-  await at(node, 'backup', file);
-  await lockstep('restore', file, '--data', a.data, '--yes');
-  const alarms = async (): Promise<string> => (await at(a, 'alarms')).stdout;
-  next.revive(a);
-  await until('the alarms', async () => /node b has not joined.*only copy.*node c has not/s.test(await alarms()));
-  t.notMatch(readFileSync(`${a.data}.log`, 'utf8'), 'the configured list is ignored');
-  for (const other of [b, c]) next.revive(other);
-  await until('their end', async () => !(await alarms()).includes('has not joined'));
 });
 
 t.test('a stream needs its policy, and messages that another history has imported are not doubled', async (t) => {
