@@ -19,11 +19,9 @@ import {
   readFounding,
   readInterest,
   readLinkList,
-  readUntoldGap,
   writeFounding,
   writeInterest,
   writeLinkList,
-  writeUntoldGap,
 } from '../model/commands/links.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
@@ -32,19 +30,18 @@ import type { RemoteInterest } from '../links/remote-interests.ts';
 import { ReceivedNumbers } from '../links/received-numbers.ts';
 import type { NumberRange } from '../links/received-numbers.ts';
 import type { LinkedBroker, SeriesId } from '../links/series-id.ts';
-import type { BoundCopy, BoundLink, OwningLink, QueuePlace } from '../state/links/replicated-link-state.ts';
+import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated-link-state.ts';
 import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
 import { setFounding } from '../links/founding.ts';
 import type { Founding } from '../links/founding.ts';
-import { readKeptSubscription, writeKeptSubscription } from '../links/kept-subscription.ts';
-import type { KeptSubscription } from '../links/kept-subscription.ts';
-import type { UntoldGap } from '../links/link-command.ts';
 import type { LinkList } from '../links/network-links.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import { captureLinkNotes, isLinkNote, readLinkNote, writeLinkNote } from './link-notes.ts';
+import type { LinkNote } from './link-notes.ts';
 
-/** The kind of an item in a section of links, written first. */
+/** The kind of an item in a section of links, written first. A `LinkNote` has further kinds. */
 const kind = {
   self: 0,
   received: 1,
@@ -62,12 +59,6 @@ const kind = {
   hasQueues: 115,
   linkList: 116,
   founding: 135,
-  /** This kind and the later ones are written from feature level 11 on. */
-  paused: 170,
-  keptSubscription: 210,
-  keepsOwners: 220,
-  owner: 221,
-  untoldGap: 222,
 } as const;
 
 /** An item of a broker's link state. */
@@ -83,12 +74,7 @@ type Item =
   | { readonly kind: typeof kind.hasQueues; readonly since: number }
   | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
-  | { readonly kind: typeof kind.paused; readonly link: string }
-  | { readonly kind: typeof kind.keptSubscription; readonly subscription: KeptSubscription }
-  | { readonly kind: typeof kind.keepsOwners }
-  /** Follows `keepsOwners`. */
-  | { readonly kind: typeof kind.owner; readonly owner: OwningLink }
-  | { readonly kind: typeof kind.untoldGap; readonly gap: UntoldGap }
+  | LinkNote
   | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
       readonly kind: typeof kind.series;
@@ -106,8 +92,8 @@ type Item =
  */
 export function captureLinkState(state: ReplicatedState): readonly Item[] {
   const { links } = state;
-  const hasRecords = links.received.size + links.paused.size + links.keptSubscriptions.size > 0 || links.keepsOwners;
-  if (links.self.incarnation === 0 && !links.hasQueues && !hasRecords) return [];
+  const notes = captureLinkNotes(links);
+  if (links.self.incarnation === 0 && !links.hasQueues && links.received.size + notes.length === 0) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
   for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
@@ -121,12 +107,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
   for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
-  for (const link of [...links.paused].toSorted()) items.push({ kind: kind.paused, link });
-  for (const subscription of links.keptSubscriptions.values())
-    items.push({ kind: kind.keptSubscription, subscription });
-  if (links.keepsOwners) items.push({ kind: kind.keepsOwners });
-  for (const owner of links.owningLinks.values()) if (owner.isKept) items.push({ kind: kind.owner, owner });
-  for (const gap of links.untoldGaps.values()) items.push({ kind: kind.untoldGap, gap });
+  for (const note of notes) items.push(note);
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
@@ -142,6 +123,10 @@ function sortByKey<T>(map: ReadonlyMap<string, T>): readonly (readonly [string, 
 
 export function writeLinkItem(out: ByteWriter, item: Item): void {
   out.byte(item.kind);
+  if (isLinkNote(item)) {
+    writeLinkNote(out, item);
+    return;
+  }
   switch (item.kind) {
     case kind.self:
       writePeer(out, item.self);
@@ -185,20 +170,6 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.founding:
       writeFounding(out, item.founding);
       break;
-    case kind.paused:
-      writeText(out, item.link);
-      break;
-    case kind.keptSubscription:
-      writeKeptSubscription(out, item.subscription);
-      break;
-    case kind.keepsOwners:
-      break;
-    case kind.owner:
-      writeOwner(out, item.owner);
-      break;
-    case kind.untoldGap:
-      writeUntoldGap(out, item.gap);
-      break;
     case kind.forward:
       writeTopicCopy(out, item.forward);
       break;
@@ -219,12 +190,6 @@ function writeProgress(out: ByteWriter, { id, received, ended, refused }: Series
   out.number(received);
   out.byte(ended ? 1 : 0);
   writeRefused(out, refused);
-}
-
-function writeOwner(out: ByteWriter, { queue, group, link }: OwningLink): void {
-  writeText(out, queue);
-  out.number(group);
-  writeText(out, link);
 }
 
 function writeWay(out: ByteWriter, { topic, origin, path }: ForwardWay, arrivedMs: number): void {
@@ -334,21 +299,6 @@ export class LinkItemReader {
       case kind.founding:
         setFounding(links.foundings, readFounding(input));
         break;
-      case kind.paused:
-        links.setPaused(readText(input), true);
-        break;
-      case kind.keptSubscription:
-        links.setKeptSubscription(readKeptSubscription(input));
-        break;
-      case kind.keepsOwners:
-        links.keepsOwners = true;
-        break;
-      case kind.owner:
-        links.noteOwner(readText(input), input.number(), readText(input));
-        break;
-      case kind.untoldGap:
-        links.setUntoldGap(readUntoldGap(input), true);
-        break;
       case kind.forward:
         restoreListedForward(this.#state, this.#topicCopy(input, 0));
         break;
@@ -359,6 +309,7 @@ export class LinkItemReader {
         break;
       }
       default:
+        if (readLinkNote(links, type, input)) break;
         assert(type === kind.bound && this.#bound !== null, `the snapshot has the unknown kind ${type} of links`);
         this.#bound.series.bind(this.#copy(input));
     }
