@@ -233,11 +233,15 @@ t.test('an earlier password returns only if the user asks for it', async (t) => 
   await preview('revisions', `Restore… ${revision}`, 'The users keep their present ones');
   t.notMatch((await opened.confirm('Restore')).warned, /Changes user bob.*password/);
   t.notOk(await logsIn());
+  // The user ticks the box while the preview for the empty box is on its way.
+  await page.route('**/api/v1/settings', async (route) => {
+    if (route.request().method() === 'POST') await page.getByLabel('Restore the earlier passwords').check();
+    await route.continue();
+  });
   await opened.press(`Restore… ${revision}`);
-  await page.getByLabel('Restore the earlier passwords').check();
-  await opened.press('Show the effect');
   t.match((await opened.confirm('Restore')).warned, /earlier password logs in again as bob.*bob: earlier password/s);
   t.ok(await logsIn());
+  await page.unroute('**/api/v1/settings');
 });
 
 t.test('each copy of a message has its own explanation, and its topic is listed', async (t) => {

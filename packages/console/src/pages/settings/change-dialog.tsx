@@ -71,6 +71,8 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
   /** The aliases of the default host that the user has chosen to add. */
   const aliases = useRef<readonly string[]>([]);
   const inside = useRef<HTMLDivElement>(null);
+  /** The user has changed a field since the last preview began. */
+  const isEdited = useRef(false);
   useEffect(() => {
     // A long review must be read from its beginning.
     if (review !== null) inside.current?.querySelector('[aria-live]')?.scrollIntoView({ block: 'start' });
@@ -82,9 +84,17 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
   });
   const show = async (form: FormData): Promise<void> => {
     setReview(null);
+    isEdited.current = false;
     const body = await readBody(form);
     const result = await send({ ...body, allowOpen: true }, true);
-    return result === null ? show(form) : setReview({ body: JSON.stringify(body), result });
+    if (result !== null && !isEdited.current) return setReview({ body: JSON.stringify(body), result });
+    // The answer is for earlier values or an earlier revision.
+    const present = inside.current?.closest('form');
+    return present?.checkValidity() === true ? show(new FormData(present)) : undefined;
+  };
+  const noteEdit = (): void => {
+    isEdited.current = true;
+    setReview(null);
   };
   /** Returns null if the change needs a new review. */
   const change = async (form: FormData): Promise<ChangeResult | null> => {
@@ -115,7 +125,7 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
       isDangerous={review !== null && (isDangerous || isHarmful(review.result.effect))}
       carryOut={carryOut}
       fields={
-        <div ref={inside} onInput={() => setReview(null)}>
+        <div ref={inside} onInput={noteEdit}>
           {fields}
           <div aria-live="polite">
             {conflict !== null && <ConflictNote {...conflict} />}
