@@ -74,4 +74,26 @@ export function testDurableTopicsWith(remote: RestartableServer, counterOf: Subs
     await local.network.relink('local', []);
     await untilCount(2, 0);
   });
+
+  t.test('a subscriber that is not durable gets a gap after a short outage of the link', async (t) => {
+    const topic = '/topic/missed';
+    const local = await LinkedLockstep.start(t, remote, { duplex: true, include: [topic] });
+    const sender = await client(t, remote);
+    const here = await Collector.of(await local.client(), topic);
+    await untilLinked(sender, topic, here);
+    await sendBodies(sender, topic, ['before']);
+    await until('the message before the outage', () => here.bodies.includes('before'));
+    const countBefore = here.messages.length;
+
+    await local.run('pause', 'remote');
+    await until('the outage', async () => (await local.network.links('local'))[0]!.state !== 'open');
+    await sendBodies(sender, topic, ['lost']);
+    await local.run('resume', 'remote');
+    await until('a message after the outage', async () => {
+      await sendBodies(sender, topic, ['after']);
+      return here.bodies.includes('after');
+    });
+    const [before, after] = here.messages.slice(countBefore - 1);
+    t.same([before!.headers['gap'], after!.headers['gap']], [undefined, 'true']);
+  });
 }

@@ -105,6 +105,28 @@ t.test('a broker that takes nothing over the link, or has an older member, marks
   }
 });
 
+for (const [event, interrupt] of [
+  ['a short outage', cut],
+  ['a fail-over', (net: Net) => net.at('a').changeMaster(false)],
+] as const) {
+  t.test(`${event} leaves a mark if the link fetches topics from another product`, async (t) => {
+    for (const fetchesTopics of [true, false]) {
+      const net = new Net('a', 'stomp:b');
+      for (const site of net.sites.values()) Object.assign(site, { holdMs, featureLevel: 11 });
+      net.link('a', 'stomp:b', { name: 'a-b', reconnect: { ms: 20, msMax: 20 }, fetchesTopics });
+      net.run();
+      const a = net.at('a');
+      a.subscribe('s', topic);
+      publish(a, 'before');
+      interrupt(net);
+      heal(net);
+      publish(a, 'after');
+      publish(a, 'later');
+      t.equal(seenAt(a), fetchesTopics ? 'before !after later' : 'before after later');
+    }
+  });
+}
+
 function publishUnstored(site: Site, body: string, to: string = topic): void {
   site.publish(to, body, { persistence: 'no' });
   site.net.run(20);

@@ -18,7 +18,7 @@
  * In options and in a hello, `sends` and `takes` say whether that side sends and accepts messages. A *route* is one
  * broker's demand for one destination.
  */
-import { plainName, temporaryDestinationDemand } from '@lockstep/kernel';
+import { allTopics, inHost, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 import { bridgeWindowBytes } from '@lockstep/federation';
 import { LinkFilter } from '@lockstep/core';
 import type { BridgeOptions } from '@lockstep/federation';
@@ -62,7 +62,9 @@ export function outgoingLinkOptions(
   bridges: { admits(link: string, destination: string, bytes: number): boolean },
 ): BrokerLink {
   const { name, duplex, preferLocal, bytesPerSecondMax, messageBytesMax, drains } = link;
+  const filter = linkFilterOf(link);
   const bridged = {
+    fetchesTopics: duplex && filter.passes(inHost(filter.host, allTopics)),
     // The link itself needs no static queues, because its bridge announces them as demand.
     statics: [],
     refusalPause: bridgeRefusalPause,
@@ -80,7 +82,7 @@ export function outgoingLinkOptions(
     connects: true,
     sends: true,
     takes: duplex || drains.length > 0,
-    filter: linkFilterOf(link),
+    filter,
     preferLocal,
     ...(link.peer === 'lockstep' ? { statics: link.statics } : bridged),
   };

@@ -92,6 +92,8 @@ export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants
    * alike.
    */
   readonly preferLocal: boolean;
+  /** Only for a link to another product: whether it may subscribe to topics there. */
+  readonly fetchesTopics?: boolean;
 }
 
 /**

@@ -1,23 +1,25 @@
 import { keyInHost } from '../../../links/hosted-ids.ts';
 import { presenceIn } from '../demand/demand-route.ts';
 import type { LinkContext } from '../link-context.ts';
+import { isOtherProduct } from '../protocol/messages.ts';
 
 /** Two brokers notice the end of their connection at times that differ by up to this part of `holdMs`. */
 const marginShare = 1 / 4;
 /** The clock of the other broker may be behind by this much. */
 const clockMarginMs = 1000;
 
-/** A time in which a source cannot be reached in the virtual host `host`. It began at `sinceMs`. */
+/** A time in which a source cannot be reached in the virtual host `host`. The source keeps no messages from `gapFromMs` on. */
 interface Outage {
   readonly host: string;
-  readonly sinceMs: number;
+  readonly gapFromMs: number;
   /** The subscribers have been told while the outage lasts. */
   isReported: boolean;
 }
 
 /**
  * Tells this broker's subscribers of topics when they may have missed messages of a *source*: a broker that sends to
- * this one, directly or through others. A source keeps its messages for an unreachable subscriber only for `holdMs`.
+ * this one, directly or through others. A source keeps its messages for an unreachable subscriber only for `holdMs`,
+ * and another product keeps none.
  *
  * For example, the link from Paris is down from 12:00 to 12:05. Paris keeps the messages up to 12:01, and sends them at
  * 12:05, so the gap comes behind these. A subscriber here gets `gap:true` with its first message that was sent after
@@ -54,13 +56,14 @@ export class SourceOutages {
     const nowMs = local.now();
     if (!this.#isReached(broker, host)) {
       if (!this.#reached.delete(key)) return;
-      this.#outages.set(key, { host, sinceMs: nowMs, isReported: false });
-      this.nextMs = Math.min(this.nextMs, nowMs + options.holdMs);
+      const gapFromMs = isOtherProduct(broker) ? nowMs : nowMs + options.holdMs;
+      this.#outages.set(key, { host, gapFromMs, isReported: false });
+      this.nextMs = Math.min(this.nextMs, gapFromMs);
       return;
     }
     if (this.#reached.has(key)) return;
     this.#reached.add(key);
-    const gapFromMs = this.#findGapStart(broker, this.#outages.get(key));
+    const gapFromMs = this.#outages.get(key)?.gapFromMs ?? this.#assumeGapStart(broker);
     this.#outages.delete(key);
     // The source may have noticed the outage earlier than this broker, so a return within the margin counts as a gap
     // too. The mark lies at least `clockMarginMs` in the past, so that the source's next message gets it.
@@ -68,24 +71,28 @@ export class SourceOutages {
       this.#report(host, Math.min((gapFromMs + nowMs) / 2, nowMs - clockMarginMs));
   }
 
-  /** Reports the outages that have lasted for `holdMs`. */
+  /** Reports the outages in which the source has begun to drop messages. */
   reportDue(): void {
-    const { local, options } = this.#context;
+    const { local } = this.#context;
     if (this.nextMs === Infinity || local.now() < this.nextMs) return;
     this.nextMs = Infinity;
     for (const outage of this.#outages.values()) {
       if (outage.isReported) continue;
-      const dueMs = outage.sinceMs + options.holdMs;
-      outage.isReported = dueMs <= local.now();
-      if (outage.isReported) this.#report(outage.host, dueMs);
-      else this.nextMs = Math.min(this.nextMs, dueMs);
+      const { host, gapFromMs } = outage;
+      outage.isReported = gapFromMs <= local.now();
+      if (outage.isReported) this.#report(host, gapFromMs);
+      else this.nextMs = Math.min(this.nextMs, gapFromMs);
     }
   }
 
-  /** Returns the time from which the returning source keeps no messages for this broker; Infinity: it is a new one. */
-  #findGapStart(broker: string, outage: Outage | undefined): number {
+  /**
+   * For a source that this master reaches for the first time, returns the time from which it has kept no messages for
+   * this broker. Infinity: it is a new source.
+   */
+  #assumeGapStart(broker: string): number {
+    // The link's subscriptions there have ended with the previous mastership.
+    if (isOtherProduct(broker)) return this.#startedMs;
     const { holdMs } = this.#context.options;
-    if (outage !== undefined) return outage.sinceMs + holdMs;
     // A new master does not know for how long a source has been away. It assumes a gap unless the source returns as
     // promptly as links do after a fail-over. The source gets one margin for that, 15 s if `holdMs` is a minute. The
     // factor is 2 because `update` subtracts one margin again.
@@ -93,14 +100,15 @@ export class SourceOutages {
   }
 
   /**
-   * Whether an open link that `takes` messages leads to the broker. A broker behind a neighbour is known only by its
+   * Whether an open link that brings topic messages leads to the broker. A broker behind a neighbour is known only by its
    * *general route* (`presenceIn`), which says that it can be reached. It announces that route over duplex links.
    */
   #isReached(broker: string, host: string): boolean {
     const { links, linkOptions, demand } = this.#context;
     const routedOver = demand.findRoute(presenceIn(host), broker)?.link;
     for (const [name, { state, peer, filter }] of links) {
-      const brings = state === 'open' && filter.host === host && linkOptions.get(name)!.takes;
+      const { takes, fetchesTopics = takes } = linkOptions.get(name)!;
+      const brings = state === 'open' && filter.host === host && fetchesTopics;
       if (brings && (peer === broker || name === routedOver)) return true;
     }
     return false;
