@@ -32,7 +32,7 @@ const entries = [
   entry(groupBase, { objectClass: 'organizationalUnit', ou: 'groups' }),
   ...['ann', 'Bob', 'cat', 'Rescue'].map((uid) => person(uid)),
   person(oddName, oddDn),
-  ...['gone', 'disabled', 'demoted', 'kept'].map((uid) =>
+  ...['gone', 'disabled', 'demoted', 'kept', 'left'].map((uid) =>
     user(uid, userBase, { objectClass: ['inetOrgPerson', 'extensibleObject'], userAccountControl: '512' }),
   ),
   entry(`gidNumber=2,${groupBase}`, {
@@ -141,6 +141,21 @@ t.test('open sessions follow the changes of their users in the directory', async
   t.match((await disabled.frame('ERROR')).headers['message'], /removed or disabled the user disabled/);
   t.match((await demoted.frame('ERROR')).headers['message'], /no read permission/);
   t.equal(await exchange(kept, subscription), 'RECEIPT');
+});
+
+t.test('anonymous searches also end the sessions of a removed user', async (t) => {
+  const anonymous = { ...ldap, bindDn: undefined, passcode: undefined };
+  await broker.configure({ ldap: anonymous });
+  const left = await broker.open('left', 'left-secret');
+  const kept = await broker.open('kept', 'kept-secret');
+  for (const client of [left, kept]) {
+    t.teardown(() => client.drop());
+    await client.frame('CONNECTED');
+  }
+  slapd.delete(`uid=left,${userBase}`);
+  await broker.configure({ ldap: anonymous });
+  t.match((await left.frame('ERROR')).headers['message'], /removed or disabled the user left/);
+  t.equal(await exchange(kept, 'SUBSCRIBE\nid:1\ndestination:/queue/orders'), 'RECEIPT');
 });
 
 t.test('a broker with a directory and no configured user is not open', async (t) => {

@@ -73,7 +73,7 @@ export const ldap = sectionKey(
     ),
     cache: timeKey(
       'no cache',
-      'How long the node accepts a correct password again, with the same groups, without asking the directory. It also looks up the users of open sessions this often, at most once a minute.',
+      'How long the node accepts a correct password again, with the same groups, without asking the directory. Unless `bindDn` contains `{name}`, it also looks up the users of open sessions this often, at most once a minute.',
     ).prefault('5m'),
   },
 );

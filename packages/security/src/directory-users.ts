@@ -9,8 +9,11 @@ export interface DirectoryUser {
   isRemoved: boolean;
 }
 
-/** `removed`: the directory lacks the user, or has disabled the account. Null: the directory cannot tell. */
-export type LookupResult = Pick<ExternalIdentity, 'groups'> | 'removed' | null;
+/**
+ * `removed`: the directory lacks the user, or has disabled the account. `present`: it has the user, but cannot tell the
+ * groups. Null: it can tell nothing.
+ */
+export type LookupResult = Pick<ExternalIdentity, 'groups'> | 'removed' | 'present' | null;
 
 export interface DirectoryUsersPorts {
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -47,7 +50,7 @@ export class DirectoryUsers {
   /** Applies an answer of the directory to the user's sessions. */
   update(name: string, result: LookupResult): void {
     const user = this.#users.get(name)?.deref();
-    if (user === undefined || result === null) return;
+    if (user === undefined || result === null || result === 'present') return;
     if (result === 'removed') {
       user.isRemoved = true;
       this.#users.delete(name);

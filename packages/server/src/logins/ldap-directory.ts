@@ -106,17 +106,19 @@ export class LdapDirectory implements LoginService {
   }
 
   /**
-   * Needs the broker's account, because other searches see the groups only with the user's password. A replica may lag,
-   * so a user counts as removed only if no working server has it.
+   * Finds nothing if users search with their own passwords. A replica may lag, so a user counts as removed only if no
+   * working server has it.
    */
   async lookUp(name: string): Promise<LookupResult> {
     const account = this.#account;
-    if (account === null) return null;
+    if (this.#searchesAsUser) return null;
     const ask = async (connection: LdapConnection): Promise<LookupResult> => {
-      await account.bind(connection);
+      await account?.bind(connection);
       const entry = await this.#findUser(connection, name);
       if (entry === 'several') return null;
       if (entry === 'none' || isDisabled(entry)) return 'removed';
+      // Without an account, a login searches for the groups as the user, who may see more than an anonymous search.
+      if (account === null) return 'present';
       return { groups: await findGroups(connection, this.#settings, entry, name) };
     };
     let result: LookupResult = null;
