@@ -51,7 +51,9 @@ function ofQueues(
   };
 }
 
-const backlog = noEffect('`limits.topicBacklogBytes` and `slowSubscriber` limit what waits for a subscriber.');
+const backlog = noEffect(
+  '`limits.topicBacklogBytes`, `limits.topicSpoolBytes` and `slowSubscriber` limit what waits for a subscriber.',
+);
 const streamLimits = refusedWith(
   'A stream removes its oldest messages. Limit it with x-max-age or x-max-length-bytes.',
 );

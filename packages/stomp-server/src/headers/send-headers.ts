@@ -55,7 +55,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
   isPersistent: optionalHeader(
     'persistent',
     trueUnlessFalse,
-    '`false`, to a queue: the RECEIPT does not wait for the disks, and the message never becomes a dead letter.',
+    '`false`, to a queue: the RECEIPT does not wait for the disks, and the message becomes a dead letter only with the policy `deadLetterNonPersistent`.',
   ),
   priority: optionalHeader(
     'priority',
