@@ -22,16 +22,16 @@ const limits = {
   transactions: 1,
 };
 const budgetBytes = 30_000;
-const session = 'f-1' as SessionId;
 const turnsMax = 100;
 
-/** One JMS client, its translation and its STOMP session, in front of a simulated broker. */
+/** One JMS client, its translation and a STOMP session for each login, in front of a simulated broker. */
 class OpenWireRun {
   readonly #random: SimRandom;
   readonly #clock = new FuzzClock();
   readonly #broker: FuzzBroker;
   readonly #budget = new InputBudget(budgetBytes);
   readonly #connection = new FuzzConnection(this.#clock, false);
+  readonly #sessions: SessionId[] = [];
   #closes = 0;
 
   constructor(seed: FuzzCase['seed']) {
@@ -40,6 +40,7 @@ class OpenWireRun {
     this.#broker.refusals = this.#random.chance(0.2) ? 0.1 : 0;
     const clock = this.#clock;
     const shared = { limits, budget: this.#budget, clock, log: silentLogger };
+    let served: StompConnection;
     const translated = new OpenWireConnection(this.#connection, {
       ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
       resourceId: 'paris:a:1',
@@ -47,12 +48,18 @@ class OpenWireRun {
       hasPlainReplyAddresses: () => true,
       adviceFor: () => '',
     });
-    const served: StompConnection = new StompConnection(translated, this.#broker, {
-      ...{ ...shared, session, secrets: { below: () => 0 }, producers: new BlockedProducers(clock, silentLogger) },
-      self: { broker: 'paris', server: 'lockstep/fuzz', failover: () => '' },
-      flow: { ...defaultFlowOptions, unansweredRequests: 8, readingMsMax: 15_000 },
-      onClosed: () => this.#closes++,
-    });
+    const startSession = (): void => {
+      const session = `f-${this.#sessions.length + 1}` as SessionId;
+      this.#sessions.push(session);
+      served = new StompConnection(translated, this.#broker, {
+        ...{ ...shared, session, secrets: { below: () => 0 }, producers: new BlockedProducers(clock, silentLogger) },
+        self: { broker: 'paris', server: 'lockstep/fuzz', failover: () => '' },
+        flow: { ...defaultFlowOptions, unansweredRequests: 8, readingMsMax: 15_000 },
+        // A client can log out and stay. Like a node, the run then gives it the next session.
+        onClosed: () => (translated.awaitsSession ? startSession() : void this.#closes++),
+      });
+    };
+    startSession();
   }
 
   /** Throws what is wrong. */
@@ -69,7 +76,8 @@ class OpenWireRun {
     this.#turn(true, 0);
     if (this.#closes !== 1) throw new Error(`the end of the connection was reported ${this.#closes} times`);
     if (this.#budget.used !== 0) throw new Error(`${this.#budget.used} bytes of input are still counted`);
-    if (this.#broker.has(session)) throw new Error('the session outlives its connection');
+    if (this.#sessions.some((session) => this.#broker.has(session)))
+      throw new Error('a session outlives its connection');
     if (this.#clock.timers !== 0) throw new Error('a timer outlives its connection');
     return countCommands(Buffer.concat(this.#connection.written));
   }
@@ -81,7 +89,7 @@ class OpenWireRun {
     if (random.chance(0.3)) return;
     if (random.chance(0.2)) this.#connection.reading(random.chance(0.8));
     if (random.chance(0.2)) this.#broker.accept(random.chance(0.8));
-    if (random.chance(0.002)) this.#broker.drop(session, random.chance(0.5));
+    if (random.chance(0.002)) this.#broker.drop(this.#sessions.at(-1)!, random.chance(0.5));
     this.#turn(random.chance(0.7), random.chance(0.05) ? random.pick([300, 2500, 40_000]) : 0);
   }
 
