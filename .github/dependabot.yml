@@ -15,6 +15,8 @@ updates:
       - { dependency-name: '@commander-js/extra-typings', versions: ['>=15'] }
       - { dependency-name: '@rocicorp/lock', versions: ['>=2'] }
       - { dependency-name: ldapts, versions: ['>=9'] }
+      - { dependency-name: fast-check, versions: ['>=5'] }
+      - { dependency-name: json-schema-to-typescript, versions: ['>=17'] }
       - { dependency-name: vitest, versions: ['>=5'] }
       - { dependency-name: kubernetes-models, versions: ['>=5'] }
       - { dependency-name: '@kubernetes-models/prometheus-operator', versions: ['>=5'] }

@@ -20,7 +20,13 @@ t.test('all subjects warm up before they take turns, and one that fails gets no 
 t.test('the brokers that have started are stopped if a later start fails', async (t) => {
   let stops = 0;
   const measuring = withBrokers(async (keep) => {
-    await keep(Promise.resolve({ stop: async () => void stops++ }));
+    await keep(
+      Promise.resolve({
+        stop: async () => {
+          stops++;
+        },
+      }),
+    );
     await keep(Promise.reject(new Error('no start')));
   });
   await t.rejects(measuring, /no start/);

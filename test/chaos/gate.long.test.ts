@@ -49,7 +49,9 @@ t.test('the checker detects a broker that does not recognise duplicate messages'
       clients.consume({ name: 'c', ...queue });
       clients.produce({ name: 'p', ...queue, paceMs: 20, isUnique: true, renewMs: 200 });
     },
-    faults: async ({ history }) => void (await until('a duplicate', () => judge(history.events).doubled.length > 0)),
+    faults: async ({ history }) => {
+      await until('a duplicate', () => judge(history.events).doubled.length > 0);
+    },
   };
   const { verdict } = await conduct(system, [act]);
   for (const rule of ['doubled', 'storedTwice', 'repeated'] as const) t.ok(verdict[rule]!.length > 0, rule);

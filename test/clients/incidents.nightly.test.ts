@@ -49,7 +49,9 @@ async function startSite(broker: string, scene: Omit<Scene, 'name' | 'stage'>): 
       return response.json();
     },
     master: async () => cluster.nodes.indexOf(await cluster.master()),
-    until: async (what, isDone) => void (await until(what, isDone)),
+    until: async (what, isDone) => {
+      await until(what, isDone);
+    },
     freeze: (node) => cluster.signal(at(node), 'SIGSTOP'),
     kill: (node) => cluster.kill(at(node)),
   };

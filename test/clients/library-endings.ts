@@ -58,7 +58,9 @@ export async function testEndings(t: Test, cluster: ProcessCluster): Promise<voi
     await producer.produce(queue, count, 10);
     let handled = 0;
     const stops: Promise<void>[] = [];
-    await consume(node, queue, (_body, consumer) => void (handled++ === 0 && stops.push(stop(consumer))));
+    await consume(node, queue, (_body, consumer) => {
+      if (handled++ === 0) stops.push(stop(consumer));
+    });
     await until('a message', () => stops.length > 0);
     await stops[0];
     return handled + (await producer.drain(queue)).length;

@@ -57,7 +57,9 @@ export function testLinksWith(remote: RestartableServer): void {
     t.teardown(async () => local.stop(!t.passing()));
     const there = await Collector.of(await client(t, remote), '/queue/out');
     const here = await Collector.of(await localClient(local), '/queue/in');
-    await Promise.all([sendAll(await localClient(local), '/queue/out'), sendAll(await client(t, remote), '/queue/in')]);
+    const localSender = await localClient(local);
+    const remoteSender = await client(t, remote);
+    await Promise.all([sendAll(localSender, '/queue/out'), sendAll(remoteSender, '/queue/in')]);
     for (const { collector, where } of [
       { collector: there, where: 'there' },
       { collector: here, where: 'here' },

@@ -42,10 +42,9 @@ export function testOperationsWith(remote: RestartableServer, own: Certificate):
     await network.relink('local', [{ ...secured, tls: own }]);
     await network.linked('local');
     const there = await Collector.of(await client(t, remote), '/queue/out');
-    await Promise.all([
-      sendAll(await RawClient.connected(network.port('local')), '/queue/out'),
-      sendAll(await client(t, remote), '/queue/in'),
-    ]);
+    const localSender = await RawClient.connected(network.port('local'));
+    const remoteSender = await client(t, remote);
+    await Promise.all([sendAll(localSender, '/queue/out'), sendAll(remoteSender, '/queue/in')]);
     await until('all messages on both sides', () => findMissing([here]).length + findMissing([there]).length === 0);
   });
 
@@ -77,10 +76,9 @@ export function testOperationsWith(remote: RestartableServer, own: Certificate):
       const { code, stderr } = await lockstep(what, 'remote', '--admin', `127.0.0.1:${adminPort}`);
       t.equal(code, 0, `${what}: ${stderr}`);
     };
-    const sending = Promise.all([
-      sendAll(await RawClient.connected(network.port('local')), '/queue/out'),
-      sendAll(await client(t, remote), '/queue/in'),
-    ]);
+    const localSender = await RawClient.connected(network.port('local'));
+    const remoteSender = await client(t, remote);
+    const sending = Promise.all([sendAll(localSender, '/queue/out'), sendAll(remoteSender, '/queue/in')]);
     await until('the first messages on both sides', () => here.messages.length > 0 && there.messages.length > 0);
     await controlLink('pause');
     await stateOf(network, 'paused');

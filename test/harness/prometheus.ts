@@ -37,6 +37,8 @@ export async function startPrometheus(directory: string, config: object): Promis
     alerts: async () => (await ask<{ alerts: readonly Alert[] }>('alerts')).alerts,
     count: async (expression) =>
       (await ask<{ result: readonly unknown[] }>(`query?query=${encodeURIComponent(expression)}`)).result.length,
-    stop: async () => void (child.kill('SIGKILL') && (await once(child, 'exit'))),
+    stop: async () => {
+      if (child.kill('SIGKILL')) await once(child, 'exit');
+    },
   };
 }

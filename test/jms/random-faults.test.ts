@@ -34,7 +34,12 @@ async function startNode(t: Test, edits: readonly SourceEdit[]): Promise<System>
 
 function droppingAct({ jms }: System, faults: Act['faults']): Act {
   const options = { paceMs: 100, drops: { everyMs: 2000, random: new SimRandom('drops') } };
-  return { workload: async (clients) => void (await addJmsClients(clients, jms!, options)), faults };
+  return {
+    workload: async (clients) => {
+      await addJmsClients(clients, jms!, options);
+    },
+    faults,
+  };
 }
 
 t.test('JMS clients that drop their connections see no broken rule', async (t) => {

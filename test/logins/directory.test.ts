@@ -217,7 +217,13 @@ t.test('a directory that is down refuses new logins with an alarm, and sessions 
   t.match((await lockstep('queues', '--admin', asAnn)).stderr, /:\d+: the directory cannot check logins now/);
   let refusals = 0;
   const uri = `failover:(tcp://127.0.0.1:${broker.node.stompPort})?useExponentialBackOff=false`;
-  const connecting = connect(uri, { login: 'ann', passcode: 'new-secret', onDisconnected: () => void refusals++ });
+  const connecting = connect(uri, {
+    login: 'ann',
+    passcode: 'new-secret',
+    onDisconnected: () => {
+      refusals++;
+    },
+  });
   await Promise.race([connecting, until('more than ten attempts', () => refusals > 10)]);
   const alarm = await until(
     'the alarm',

@@ -27,7 +27,9 @@ class Branch {
 
   constructor(name: string, networkTtl = 1, count = subscriptionsPerBranch) {
     const subscriptions = Array.from({ length: count }, (_, user) => `/topic/user.${name}-${user}.>`);
-    const onMessage = (): void => void this.messages++;
+    const onMessage = (): void => {
+      this.messages++;
+    };
     this.imitation = new ImitatedBranch({ name, incarnation: 1, networkTtl, subscriptions, onMessage });
     this.lastTopic = `/topic/user.${name}-${count - 1}.news`;
   }

@@ -151,7 +151,15 @@ t.test('a full queue misses the message of a job, which is counted as dropped', 
 t.test('no queue misses the messages of a refused transaction', async (t) => {
   let drops = 0;
   const collectors = (): Collector[] => [{ queue, topic, selector: '' }];
-  const bench = limited({ whenFull: 'reject' }, { collectors, onTopicDrop: () => void drops++ });
+  const bench = limited(
+    { whenFull: 'reject' },
+    {
+      collectors,
+      onTopicDrop: () => {
+        drops++;
+      },
+    },
+  );
   bench.do(...sends(queue, '123'));
   t.same(refusedSessions(bench.do(commit('both', topic, queue))), ['both']);
   t.equal(drops, 0);

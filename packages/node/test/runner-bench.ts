@@ -127,7 +127,9 @@ export class RunnerBench {
     this.broker = new Broker({ ...defaultBrokerOptions, node: 'a', run: 'r', memoryShare, ...options });
     this.runner = new BrokerRunner({
       reportLostChannel() {},
-      avoidBlocking: () => void this.blockingHints++,
+      avoidBlocking: () => {
+        this.blockingHints++;
+      },
       node: 'a' as NodeId,
       run: 'r',
       clock,
@@ -164,7 +166,9 @@ export class RunnerBench {
         gauge: this.gauge,
         countNodes: () => 1,
         isStateFull: () => this.isStateFull,
-        releaseCaches: () => void this.cacheReleases++,
+        releaseCaches: () => {
+          this.cacheReleases++;
+        },
       },
     });
   }

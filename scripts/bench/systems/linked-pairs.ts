@@ -43,7 +43,9 @@ export async function linkRabbitMq(queue: string): Promise<System> {
 }
 
 function pairOf(name: string, near: System, far: System): System {
-  const stop = async (): Promise<void> => void (await Promise.all([near.stop(), far.stop()]));
+  const stop = async (): Promise<void> => {
+    await Promise.all([near.stop(), far.stop()]);
+  };
   return { name, dialect: near.dialect, nodes: [...near.nodes, ...far.nodes], stop };
 }
 

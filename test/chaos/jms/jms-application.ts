@@ -95,7 +95,10 @@ export class JmsApplication {
     const { drops } = this.#plan;
     const isDue = drops !== null && this.#state === 'working' && monotonicMs() > this.#lastDropMs + drops.everyMs;
     const socket = isDue ? await this.#findSocket() : null;
-    if (socket === null) return void (await call());
+    if (socket === null) {
+      await call();
+      return;
+    }
     this.#lastDropMs = monotonicMs();
     await Promise.all([call(), pause(drops!.random.below(dropWithinMs)).then(async () => socket.close())]);
   }

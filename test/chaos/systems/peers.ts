@@ -119,7 +119,9 @@ export async function startRabbitMq(): Promise<System> {
   const running = new NodeProcesses(directory, async (i) => spawnRabbitMq(plans[i]!));
   const connect = async ([i, child]: readonly [number, ChildProcess]): Promise<void> =>
     untilConnects(child, plans[i]!.port, rabbitMqDialect.connect, plans[i]!.directory, startMs);
-  const settled = async (): Promise<void> => void (await Promise.all(running.all.map(connect)));
+  const settled = async (): Promise<void> => {
+    await Promise.all(running.all.map(connect));
+  };
   const stop = async (keep: boolean): Promise<void> => {
     await running.kill();
     await killChild(portMapper);
@@ -191,7 +193,9 @@ export async function startActiveMq(): Promise<System> {
       () => false,
     );
   };
-  const settled = async (): Promise<void> => void (await until('an ActiveMQ that serves', serves, 120_000));
+  const settled = async (): Promise<void> => {
+    await until('an ActiveMQ that serves', serves, 120_000);
+  };
   const stop = async (keep: boolean): Promise<void> => {
     await running.kill();
     if (!keep) await rm(directory, { recursive: true, force: true });

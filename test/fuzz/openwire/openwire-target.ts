@@ -56,7 +56,10 @@ class OpenWireRun {
         self: { broker: 'paris', server: 'lockstep/fuzz', failover: () => '' },
         flow: { ...defaultFlowOptions, unansweredRequests: 8, readingMsMax: 15_000 },
         // A client can log out and stay. Like a node, the run then gives it the next session.
-        onClosed: () => (translated.awaitsSession ? startSession() : void this.#closes++),
+        onClosed: () => {
+          if (translated.awaitsSession) startSession();
+          else this.#closes++;
+        },
       });
     };
     startSession();

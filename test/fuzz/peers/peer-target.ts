@@ -63,8 +63,12 @@ class PeerNode {
         hasLeft: () => false,
         meet: (meeting) => meetWithoutLog(identityOf('a'), meeting),
         message: (message) => void this.messages.push(message),
-        authenticated: () => void this.authenticated++,
-        identified: () => void this.authenticated++,
+        authenticated: () => {
+          this.authenticated++;
+        },
+        identified: () => {
+          this.authenticated++;
+        },
         acceptsChannels: () => takesChannels,
         channel: (connection) => {
           this.authenticated++;

@@ -11,7 +11,7 @@ const warnings = [];
 process.on('warning', (warning) => warnings.push(warning.message));
 const stop = new AbortController();
 // Node.js sets up these parts, with their listeners and globals, when they are first used.
-void [process.stdout, process.stderr];
+for (const stream of [process.stdout, process.stderr]) stream.write('');
 const describeHost = () => ({
   globals: Reflect.ownKeys(globalThis),
   listeners: process.eventNames().map((name) => [name, process.listenerCount(name)]),

@@ -191,7 +191,9 @@ function filling(
       return {
         node: 0,
         incidents: [incident],
-        tick: async (number) => void (number % 40 === 0 && (await isRefused())),
+        tick: async (number) => {
+          if (number % 40 === 0) await isRefused();
+        },
       };
     },
   };
@@ -372,7 +374,9 @@ const links: readonly Scene[] = [
       return {
         node: 0,
         incidents: [{ ...incident, reasons: ['forwards-full'], alarm: 'forwards-full' }],
-        tick: async (number) => void (number % 40 === 0 && (await isRefused())),
+        tick: async (number) => {
+          if (number % 40 === 0) await isRefused();
+        },
       };
     },
   },

@@ -460,5 +460,7 @@ export const sendProbes: Probes = {
 /** For the headers that have no effect anywhere. */
 export const acceptance: Readonly<Record<'SEND' | 'SUBSCRIBE', Probe>> = {
   SEND: scenario((trial) => send(trial, 'a')),
-  SUBSCRIBE: scenario(async (trial) => void (await trial.subscribe(trial.probed))),
+  SUBSCRIBE: scenario(async (trial) => {
+    await trial.subscribe(trial.probed);
+  }),
 };

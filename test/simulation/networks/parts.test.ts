@@ -80,7 +80,9 @@ for (const host of [undefined, 'shop'])
           client.send('SEND', Object.entries({ destination: queue, 'reply-to': replyTo }), queue);
         }
       },
-      frame: (_client, frame) => void (frame.command === 'RECEIPT' || replies.push(bodyText(frame))),
+      frame: (_client, frame) => {
+        if (frame.command !== 'RECEIPT') replies.push(bodyText(frame));
+      },
       disconnected() {},
     };
     new SimClient('asker', clients, a.cluster.addresses, asker, host);

@@ -16,7 +16,10 @@ async function work(site: Site, connections: number, replyOf: (request: Headers)
     for (const [request, receipt] of sent)
       if ((await worker.outcomeOf(receipt)) === 'ok') worker.write('ACK', { id: request['ack']! });
     await site.pass(100);
-    if (worker.peer.isOpen) return void (await worker.ask('DISCONNECT', {}));
+    if (worker.peer.isOpen) {
+      await worker.ask('DISCONNECT', {});
+      return;
+    }
   }
 }
 

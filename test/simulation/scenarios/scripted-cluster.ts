@@ -57,7 +57,9 @@ export class ScriptedClient {
     const addresses = cluster.addresses.filter(({ host }) => host === name);
     this.#client = new SimClient(name, process, addresses, {
       connectHeaders,
-      connected: () => void this.connections++,
+      connected: () => {
+        this.connections++;
+      },
       frame: (_client, frame) => void this.frames.push(frame),
       disconnected() {},
     });

@@ -31,7 +31,9 @@ export class SteadyWorker {
           if (connection === receivedOn) client.send('ACK', [['id', frame.header('ack')!]]);
         });
       },
-      disconnected: () => void connection++,
+      disconnected: () => {
+        connection++;
+      },
     });
   }
 

@@ -222,7 +222,9 @@ t.test('a single node continues after a lost end, wherever its start is interrup
     await overwrite(device, from, fault.includes('copy') ? from + zeros : device.contentOf(firstSegment).length);
     t.match((await surveyData(new SimDisk(device), () => {})).damages, [{ kind: /record|frame/ }], fault);
     const disks: SimDevice[] = [];
-    device.onOperation = (operation) => void (operation.startsWith('sync') && disks.push(device.crashClone(0.5)));
+    device.onOperation = (operation) => {
+      if (operation.startsWith('sync')) disks.push(device.crashClone(0.5));
+    };
     await start(sites, a);
     device.onOperation = null;
     await sites.until('the alarm', () => alarmsOf(a).includes('entries-lost'), 5000);

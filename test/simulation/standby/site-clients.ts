@@ -219,7 +219,9 @@ export class SiteClients {
     const client = this.#connect(
       clientId,
       (open) => open.send(command, Object.entries({ id: '0', ack: 'client', receipt: 'r', ...headers })),
-      (_client, frame, era) => void (frame.command === 'RECEIPT' && facts.push(this.#confirm(era, low))),
+      (_client, frame, era) => {
+        if (frame.command === 'RECEIPT') facts.push(this.#confirm(era, low));
+      },
     );
     await this.#sites.until(`the RECEIPT of ${command}`, () => facts.length > 0);
     client.stop();
@@ -363,7 +365,9 @@ export class SiteClients {
         for (const destination of channels.rejected.destination.split(','))
           client.send('SUBSCRIBE', Object.entries({ id: destination, destination, ack: 'client-individual' }));
       },
-      (client, frame) => void (frame.command === 'MESSAGE' && client.send('NACK', [['id', frame.header('ack')!]])),
+      (client, frame) => {
+        if (frame.command === 'MESSAGE') client.send('NACK', [['id', frame.header('ack')!]]);
+      },
     );
   }
 }

@@ -14,7 +14,9 @@ export function alarmsOf({ node }: SiteNode): readonly string[] {
 function afterOperations({ world }: TwoSites, { host }: SiteNode, count: number, act: () => void): () => void {
   const { device } = host;
   let left = count;
-  device.onOperation = () => void (left-- === 0 && world.simulation.schedule(0, 'fault', null, act));
+  device.onOperation = () => {
+    if (left-- === 0) world.simulation.schedule(0, 'fault', null, act);
+  };
   return () => void (device.onOperation = null);
 }
 

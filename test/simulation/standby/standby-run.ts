@@ -78,7 +78,7 @@ export class StandbyRun {
   /** Empties the queue of `#flood`, whose messages the ledger does not know. */
   drainFlood(): void {
     if (this.seen[floods] === undefined) return;
-    void new SimClient('flood', this.sites.world.host('clients').start(), this.sites.addresses, {
+    new SimClient('flood', this.sites.world.host('clients').start(), this.sites.addresses, {
       connected: (client) => client.send('SUBSCRIBE', Object.entries({ id: '0', destination: floodQueue })),
       frame() {},
       disconnected() {},

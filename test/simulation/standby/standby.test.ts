@@ -123,7 +123,7 @@ t.test('a message whose first consumer came after the position is marked', async
   await sites.pass(1000);
   sites.cutLine();
   const received: string[] = [];
-  void new SimClient('consumer', sites.world.host('clients').start(), sites.addresses, {
+  new SimClient('consumer', sites.world.host('clients').start(), sites.addresses, {
     connected: (client) => client.send('SUBSCRIBE', Object.entries({ id: '0', destination: '/queue/q' })),
     frame: (_client, frame) => void received.push(`${bodyText(frame)} ${frame.header('redelivered') === 'true'}`),
     disconnected() {},
@@ -174,7 +174,7 @@ t.test('one node that hears of the takeover tells the others of its site', async
       client.send('SEND', Object.entries({ destination, receipt: destination }), 'x');
   };
   for (const address of sites.addresses.slice(0, 3))
-    void new SimClient(address.host, sites.world.host('clients').start(), [address], {
+    new SimClient(address.host, sites.world.host('clients').start(), [address], {
       connected: next,
       frame: (client, frame) => {
         if (frame.command === 'RECEIPT') receipts++;

@@ -25,7 +25,9 @@ function killSoon(run: StandbyRun, machines: readonly SiteNode[]): () => void {
     sites.kill(victim, run.random.chance(0.5));
     simulation.schedule(run.random.between(50, 2000), 'start', null, () => sites.start(victim));
   };
-  victim.host.device.onOperation = () => void (operations-- === 0 && simulation.schedule(0, 'kill', null, kill));
+  victim.host.device.onOperation = () => {
+    if (operations-- === 0) simulation.schedule(0, 'kill', null, kill);
+  };
   return () => void (isArmed = false);
 }
 

@@ -49,7 +49,9 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
   const { directory } = offlineData;
   const ports = systemPorts();
   const plan = await withFileErrors(directory, failure, () => planRepair(offlineData, ports.clock.wallMs()));
-  const print = (text: string): void => void (quiet || printText(text));
+  const print = (text: string): void => {
+    if (!quiet) printText(text);
+  };
   if (offlineData.damages.some(({ kind }) => kind === 'repair')) print(`${directory}: a repair was interrupted`);
   for (const damage of plan.damages) print(formatDamage(damage));
   const report = (repaired: boolean, aside: string | null): void => {

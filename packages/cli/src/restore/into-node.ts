@@ -156,7 +156,9 @@ async function follow(
   inputs: readonly string[],
   { yes = false, json = false }: NodeRestoreFlags,
 ): Promise<void> {
-  const print = (text: string): void => void (json || printText(text));
+  const print = (text: string): void => {
+    if (!json) printText(text);
+  };
   print(lines.join('\n'));
   if (yes) await withOpenInputs(inputs, directory, carryOut);
   if (json) printText(jsonText({ done: yes, data: directory, description: lines, isIncomplete }));

@@ -70,7 +70,9 @@ export interface ClientStream {
  */
 export function setInputTimer(clock: ClientClock, delayMs: number, callback: () => void): ClientTimer {
   let isCancelled = false;
-  const expire = (): void => void (isCancelled || callback());
+  const expire = (): void => {
+    if (!isCancelled) callback();
+  };
   const timer = clock.setTimer(delayMs, () => clock.atTurnEnd(() => clock.atTurnEnd(expire)));
   return {
     cancel() {

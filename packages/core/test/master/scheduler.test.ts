@@ -70,7 +70,12 @@ t.test('a cancelled task takes no further step', async (t) => {
 t.test('wakeAfter causes a turn in which the part is flushed', async (t) => {
   const { scheduler, timers } = new Bench();
   let flushes = 0;
-  const part = { hasWork: false, flush: () => void flushes++ };
+  const part = {
+    hasWork: false,
+    flush: () => {
+      flushes++;
+    },
+  };
   scheduler.setOrder([part]);
   scheduler.flush(true);
   scheduler.wakeAfter(part, 0);

@@ -266,7 +266,9 @@ t.test('a move waits while a node that has not attached may hold messages, and s
   let waits = 0;
   // The second command has to wait for longer than a step, and then no master answers.
   queueAdmin.awaitsHolders = () => depth() < 12_000 && ++waits > 0;
-  const outcome = await carryOut(move, () => void (waits > 0 && (network.master = null)));
+  const outcome = await carryOut(move, () => {
+    if (waits > 0) network.master = null;
+  });
   t.match(outcome, { done: false, messages: 5000, reason: /^the request has stopped after at least 5000 messages: / });
   t.equal(depth(), 7000);
 });

@@ -258,7 +258,7 @@ t.test('an invalid link message ends the connection with an ERROR', async (t) =>
   for (const [name, frame] of Object.entries(frames)) {
     const connection = new FakeConnection();
     const lost: string[] = [];
-    void new LinkConnection(connection, 'MESSAGE', {
+    new LinkConnection(connection, 'MESSAGE', {
       message: () => t.fail(name),
       more() {},
       lost: (reason) => lost.push(reason),
@@ -275,7 +275,7 @@ t.test('an invalid link message ends the connection with an ERROR', async (t) =>
 t.test('the sender learns whose reason an ERROR gives, and which transfer could not be read', async (t) => {
   const connection = new FakeConnection();
   const lost: unknown[] = [];
-  void new LinkConnection(connection, 'SEND', {
+  new LinkConnection(connection, 'SEND', {
     message() {},
     more() {},
     lost: (reason, refused) => lost.push([reason, refused]),
@@ -288,7 +288,7 @@ t.test('the sender learns whose reason an ERROR gives, and which transfer could 
 t.test('an announcement that is too large for the heap is refused unread', async (t) => {
   const connection = new FakeConnection();
   const events: string[] = [];
-  void new LinkConnection(
+  new LinkConnection(
     connection,
     'MESSAGE',
     { message: ({ type }) => events.push(type), more() {}, lost: (reason) => events.push(reason) },

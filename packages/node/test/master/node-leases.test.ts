@@ -19,7 +19,13 @@ function watch(): Watch {
     clientsMs: 10_000,
     onExpired: (node, gone) => expired.push(gone ? `${node} gone` : node),
   });
-  return { leases, expired, pass: async (ms) => void (await world.simulation.runUntil(world.simulation.nowMs + ms)) };
+  return {
+    leases,
+    expired,
+    pass: async (ms) => {
+      await world.simulation.runUntil(world.simulation.nowMs + ms);
+    },
+  };
 }
 
 t.test('a lease expires once, after its full time', async (t) => {

@@ -65,7 +65,9 @@ function translateFields(
     ['destination', toStompDestination(parts, temporary)],
     ['persistent', String(isPersistent)],
   ];
-  const add = (name: string, value: string | null): void => void (value !== null && headers.push([name, value]));
+  const add = (name: string, value: string | null): void => {
+    if (value !== null) headers.push([name, value]);
+  };
   const jmsId = jmsIdOf(message.messageId);
   // Each run of a schedule is a new message, with an id and a time from the broker.
   if (!isRepeated) {

@@ -290,7 +290,10 @@ export class WebSocketConnection implements Connection {
 
   /** Node.js also reports a write as done when it was cancelled by the socket's end. */
   readonly #onWritten = (error?: Error | null): void => {
-    if (this.#earlyCounts > 0) return void this.#earlyCounts--;
+    if (this.#earlyCounts > 0) {
+      this.#earlyCounts--;
+      return;
+    }
     const bytes = this.#unsentSizes.shift()!;
     this.#unsentBytes -= bytes;
     if (error || this.#socket.destroyed || this.#isOutputClosed) return;

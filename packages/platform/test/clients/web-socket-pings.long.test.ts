@@ -81,7 +81,7 @@ t.test('by default, a WebSocket gets pings well within the 60 s of proxies, also
       ping: () => void events.push(`ping ${seconds}`),
     };
     const close = (): void => void events.push(`closed ${seconds}`);
-    void new WebSocketPings(peer as never, socket as never, { afterMs: 60_000, watch: () => {} } as never, close);
+    new WebSocketPings(peer as never, socket as never, { afterMs: 60_000, watch: () => {} } as never, close);
     while (seconds++ < 100) {
       if (isSending) socket.bytesRead++;
       mock.timers.tick(1000);

@@ -36,7 +36,11 @@ export async function logOutput(pretty: boolean): Promise<LogOutput> {
   };
   let isClosed = false;
   const output = (format: (line: string) => string): LogOutput => ({
-    stream: { write: (line) => void (isClosed || destination.write(format(line))) },
+    stream: {
+      write: (line) => {
+        if (!isClosed) destination.write(format(line));
+      },
+    },
     flush,
     close() {
       isClosed = true;

@@ -20,7 +20,9 @@ t.teardown(() => broker.close());
 /** A client that must keep its connection. */
 async function open(t: Test): Promise<StompClient> {
   let isEnding = false;
-  const onDisconnected = (error: Error): void => void (isEnding || t.fail(error.message));
+  const onDisconnected = (error: Error): void => {
+    if (!isEnding) t.fail(error.message);
+  };
   const client = await connect(broker.url, { connectTimeoutMs: Infinity, onDisconnected });
   t.teardown(() => ((isEnding = true), client.close()));
   return client;

@@ -132,7 +132,9 @@ export class ClusterBootstrap {
     this.rejoin = rejoin;
     this.#loggedAtMs = Number.NEGATIVE_INFINITY;
     // The caller is in the middle of a handshake, during which the peers must not change.
-    clock.atTurnEnd(() => void (this.state === 'founded' || members.rejoin(rejoin)));
+    clock.atTurnEnd(() => {
+      if (this.state !== 'founded') members.rejoin(rejoin);
+    });
     writeStandbyFile(options.disk, 'rejoin', this.rejoin).catch(this.#context.fail);
   }
 

@@ -29,7 +29,7 @@ export async function dialChannel(
   const nonce = random.bytes(nonceBytes);
   const handshake = new DialHandshake(ports.local(), kind, secret, nonce, (hello) => validate(hello, connection));
   return new Promise((resolve, reject) => {
-    void new HandshakeRun(connection, handshake, clock, (result) => {
+    new HandshakeRun(connection, handshake, clock, (result) => {
       if (result.type === 'refused') return reject(new ChannelRefusedError(result.refusal.text));
       if (result.type === 'lost') return reject(result.error ?? new ChannelRefusedError(connectionClosed));
       const channel = new ResumedConnection(connection, clock);

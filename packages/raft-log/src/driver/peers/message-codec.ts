@@ -110,7 +110,9 @@ const reject: Field<AppendReply['reject']> = {
 
 /** 1, or no value. */
 const lastFlag: Field<boolean> = {
-  write: (out, value) => void (value && out.envelope.push(1)),
+  write: (out, value) => {
+    if (value) out.envelope.push(1);
+  },
   read(input) {
     const value = count.read(input);
     return value === undefined ? undefined : value === 1;

@@ -63,7 +63,13 @@ t.test('the applier continues in the next turn if the machine applies only a par
     return taken.length;
   };
   const clock = { atNextTurn: (callback: () => void) => void next.push(callback) };
-  const context = contextWith({ clock, machine: { apply: applyTwo }, requestTurn: () => void again++ });
+  const context = contextWith({
+    clock,
+    machine: { apply: applyTwo },
+    requestTurn: () => {
+      again++;
+    },
+  });
   const applier = new Applier(context, logWith(4), () => {});
   appliedIndexes.push(applier.step(7).at(-1)!.index);
   applier.step(7);

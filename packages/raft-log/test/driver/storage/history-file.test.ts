@@ -32,7 +32,12 @@ t.test('commits in quick succession share a write, which comes within 10 ms', as
 
 t.test('the beginning of a term is synced at once, and other commits later', async (t) => {
   let syncs = 0;
-  const file = { write: async () => {}, sync: async () => void syncs++ };
+  const file = {
+    write: async () => {},
+    sync: async () => {
+      syncs++;
+    },
+  };
   const disk = { list: async () => [], open: async () => file, syncDirectory: async () => {} };
   let nowMs = 0;
   const clock = { monotonicMs: () => (nowMs += 100), setTimer: () => ({}) };
