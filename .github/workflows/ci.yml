@@ -23,7 +23,7 @@ jobs:
         part: [unit, check, simulation, package, clients, browser, cluster, logins, federation, jms, upgrade, chaos]
     # The gate installs Debian's packages, and its tests make network namespaces and mount file systems.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6
@@ -31,6 +31,7 @@ jobs:
           # Tests of upgrades build the released versions.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: ./.github/actions/toolchains
       - if: matrix.part == 'federation' || matrix.part == 'cluster' || matrix.part == 'clients'
         uses: mamba-org/setup-micromamba@v3
         with:
@@ -49,7 +50,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: bash .ci/run ${{ matrix.part }}
 
   tarball:
@@ -59,7 +60,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npx --yes pnpm@12 pack --out "$RUNNER_TEMP/trial/lockstep.tgz"
       - run: cp test/package/application/operating-system.mjs "$RUNNER_TEMP/trial"
       - uses: actions/upload-artifact@v6
@@ -78,7 +79,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: trial
@@ -94,7 +95,7 @@ jobs:
         part: [instructions]
     # Valgrind is controlled through ptrace.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --cap-add=SYS_PTRACE --init
     steps:
       - uses: actions/checkout@v6
@@ -116,13 +117,14 @@ jobs:
         part: [full, platforms, versions, coverage, mutants, seeds, fuzz, conversion]
     # The same as for the gate.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: ./.github/actions/toolchains
       - if: matrix.part == 'full' || matrix.part == 'platforms' || matrix.part == 'conversion'
         uses: mamba-org/setup-micromamba@v3
         with:
@@ -143,10 +145,11 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - uses: ./.github/actions/toolchains
       - uses: helm/kind-action@v1
       - run: echo "$HOME/.cache/lockstep/helm/bin" >> "$GITHUB_PATH"
       - run: bash .ci/run ${{ matrix.part }}

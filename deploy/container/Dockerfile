@@ -1,5 +1,5 @@
 # docker build -t lockstep -f deploy/container/Dockerfile .     (in the root of the repository)
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm install --global --no-audit --no-fund pnpm@12
@@ -7,7 +7,7 @@ RUN pnpm install --frozen-lockfile
 RUN pnpm pack --out /build/lockstep.tgz
 RUN npm install --global --prefix /opt/lockstep --no-audit --no-fund /build/lockstep.tgz
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=build /opt/lockstep /opt/lockstep
 COPY deploy/container/lockstep.yaml /etc/lockstep/lockstep.yaml
 RUN install -d -o 1000 -g 1000 /var/lib/lockstep

@@ -1,5 +1,5 @@
 module example.com/orders
 
-go 1.19
+go 1.27
 
-require github.com/go-stomp/stomp/v3 v3.1.5
+require github.com/go-stomp/stomp/v3 v3.2.1

@@ -24,7 +24,7 @@ const loads = ['many', 'single', 'batches', 'relay', 'request', 'requests'];
 const jmsLoads = ['selectors', 'topic', 'durable', 'pull', 'template', 'maps', 'xa', 'browse'];
 const { only, runs, seconds, warmUp, bytes, nodes, peers, tls } = measurement(
   'jms',
-  `One Java program with ActiveMQ's client sends persistent texts with four properties, and consumes them with listeners. It needs Java 17 and Maven. The brokers take turns.
+  `One Java program with ActiveMQ's client sends persistent texts with four properties, and consumes them with listeners. It needs Java 25 and Maven. The brokers take turns.
   many       16 producers that wait for each send, and 16 consumers
   single     one such producer, and one consumer
   batches    one producer and one consumer, with transactions of 100

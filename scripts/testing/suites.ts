@@ -36,7 +36,7 @@ export interface Suite {
 }
 
 /** The major version of Node.js in the image and in the manual. Real brokers run on it, whichever version the machine has. */
-const recommendedNode = '24';
+const recommendedNode = '26';
 
 /** The tests of the command line, which start the program. */
 export const commandTests: readonly string[] = ['packages/cli/', 'packages/broker/'];

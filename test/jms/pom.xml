@@ -6,9 +6,9 @@
   <version>1.0.0</version>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <gson.version>2.13.1</gson.version>
+    <gson.version>2.15.0</gson.version>
     <!-- One folder for each class path: see java.ts. -->
     <lib>${project.build.directory}/lib</lib>
     <shared>${project.build.directory}/lib/shared</shared>
@@ -65,7 +65,7 @@
             <artifactItem>
               <groupId>org.apache.activemq</groupId>
               <artifactId>activemq-client</artifactId>
-              <version>6.3.3</version>
+              <version>6.4.1</version>
               <outputDirectory>${jakarta}</outputDirectory>
             </artifactItem>
             <artifactItem>
@@ -77,7 +77,7 @@
             <artifactItem>
               <groupId>org.apache.activemq</groupId>
               <artifactId>activemq-client</artifactId>
-              <version>5.19.1</version>
+              <version>5.19.13</version>
               <outputDirectory>${javax}</outputDirectory>
             </artifactItem>
             <artifactItem>

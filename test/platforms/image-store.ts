@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { findNode, runCommand } from '../package/run-command.ts';
 
-/** The release of Debian on which `node:24-slim` is built. */
+/** The release of Debian on which `node:26-slim` is built. */
 const debianRelease = 'bookworm';
 /** Where the base image has the certificates that this machine trusts besides those of Node.js. */
 const certificatesFile = '/usr/local/share/registry-certificates.pem';
@@ -25,7 +25,14 @@ export class ImageStore {
    */
   async addNodeImage(major: string): Promise<void> {
     const system = join(this.#folder, 'system');
-    await this.#run('debootstrap', '--variant=minbase', debianRelease, system, await this.#findMirror());
+    await this.#run(
+      'debootstrap',
+      '--variant=minbase',
+      '--include=libatomic1',
+      debianRelease,
+      system,
+      await this.#findMirror(),
+    );
     await this.#run('chroot', system, 'apt-get', 'clean');
     await this.#run('chroot', system, '/usr/sbin/useradd', '--uid=1000', '--user-group', '--create-home', 'node');
     cpSync(findNode(major), join(system, 'usr/local/bin/node'));

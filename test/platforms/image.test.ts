@@ -19,7 +19,7 @@ t.test('the Dockerfile builds the program from the sources', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-buildah-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const store = new ImageStore(folder);
-  await store.addNodeImage('24');
+  await store.addNodeImage('26');
   await store.build('lockstep', 'deploy/container/Dockerfile', root);
   t.match(await store.run('lockstep', ['lockstep', '--version']), chartVersion);
 });

@@ -16,7 +16,7 @@ function refuse(reason) {
 }
 
 if (major < 20 || (major === 20 && minor < 19)) {
-  refuse(`this is Node.js ${process.versions.node}, and Lockstep needs 20.19 or newer: install Node.js 24`);
+  refuse(`this is Node.js ${process.versions.node}, and Lockstep needs 20.19 or newer: install Node.js 26`);
 } else if (program === null) {
   refuse('the program has not been compiled yet: run `npx --yes pnpm@12 build` in the repository first');
 } else {

@@ -105,7 +105,7 @@ function startJmsPeer(
 /** With `keys`, its connector has TLS. */
 export function startClassic(keys?: ListenerKeys): Promise<JmsSystem> {
   const scheme = keys === undefined ? 'tcp' : 'ssl';
-  return startJmsPeer('ActiveMQ Classic 6.3', async (directory, children) => {
+  return startJmsPeer('ActiveMQ Classic 6.4', async (directory, children) => {
     const [port = 0] = await freePorts(1);
     const options = ['-Xmx1g', ...benchJavaOptions, ...(keys?.javaOptions ?? [])];
     const args = [...options, 'lockstep.bench.Classic', directory, `${scheme}://127.0.0.1:${port}`];

@@ -6,9 +6,9 @@
   <version>1.0.0</version>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <activemq.version>6.3.3</activemq.version>
+    <activemq.version>6.4.1</activemq.version>
   </properties>
 
   <dependencies>

@@ -4,12 +4,17 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>lockstep</groupId>
   <artifactId>jms-managers</artifactId>
   <version>1.0.0</version>
+
+  <properties>
+    <!-- TomEE 9 cannot read newer class files. -->
+    <java.version>17</java.version>
+  </properties>
 
   <dependencies>
     <dependency>

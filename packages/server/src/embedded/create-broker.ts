@@ -38,6 +38,6 @@ function requireNodeVersion(version: string): void {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (major > nodeMin[0] || (major === nodeMin[0] && minor >= nodeMin[1])) return;
   throw new BrokerError(
-    `lockstep needs Node.js ${nodeMin.join('.')} or newer, and this is ${version}: install Node.js 24`,
+    `lockstep needs Node.js ${nodeMin.join('.')} or newer, and this is ${version}: install Node.js 26`,
   );
 }
