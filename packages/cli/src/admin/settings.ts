@@ -85,10 +85,8 @@ export async function applySettings(file: string | undefined, flags: SettingsFla
   if (file !== undefined && (await isExport(file))) {
     await checkExport(file, { settings: true, json: true });
     const document = await readExportedSettings(file, []);
-    {
-      await confirmChange('/api/v1/settings', { document, ...links }, flags);
-      return;
-    }
+    await confirmChange('/api/v1/settings', { document, ...links }, flags);
+    return;
   }
   const yaml = file === undefined ? null : (await readYamlFile(file, 'settings')).yaml;
   // The broker checks the document too, but only this check can name the positions of errors in the file.
