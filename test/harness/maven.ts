@@ -6,7 +6,8 @@ import { join } from 'node:path';
  * which `.ci/examples` builds it.
  */
 export function checkMavenBuild(project: string, product: string, name: string): void {
-  const builtMs = statSync(join(project, product), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  // Maven's builds are reproducible, so the modification time of a jar is a fixed date.
+  const builtMs = statSync(join(project, product), { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const sources = readdirSync(join(project, 'src'), { recursive: true, encoding: 'utf8' });
   const files = ['pom.xml', ...sources.map((source) => join('src', source))];
   if (files.some((file) => statSync(join(project, file)).mtimeMs > builtMs))
