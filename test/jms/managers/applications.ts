@@ -31,10 +31,13 @@ export interface Results {
 export class Application {
   readonly #directory: string;
   readonly #args: readonly string[];
+  readonly #java: string;
   #process!: ChildProcess;
 
-  constructor(directory: string, args: readonly string[]) {
-    [this.#directory, this.#args] = [directory, [...commonJavaOptions, ...args]];
+  constructor(directory: string, args: readonly string[], java: string = 'java') {
+    this.#directory = directory;
+    this.#args = [...commonJavaOptions, ...args];
+    this.#java = java;
     this.start();
   }
 
@@ -44,7 +47,7 @@ export class Application {
 
   start(): void {
     const output = openSync(join(this.#directory, 'output.log'), 'a');
-    this.#process = spawn('java', this.#args, { cwd: this.#directory, stdio: ['ignore', output, output] });
+    this.#process = spawn(this.#java, this.#args, { cwd: this.#directory, stdio: ['ignore', output, output] });
     closeSync(output);
   }
 
@@ -119,11 +122,13 @@ export function startTomee(surroundings: Surroundings, { rows, invoices }: Resul
   for (const part of ['lockstep/managers/Orders.class', 'lockstep/managers/bean'])
     cpSync(join(classes, part), join(directory, 'webapps/billing/WEB-INF/classes', part), { recursive: true });
   mkdirSync(join(directory, 'temp'));
-  return new Application(directory, [
+  const args = [
     ...['java.lang', 'java.io', 'java.util'].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
     ...[`-Dcatalina.home=${home}`, `-Dcatalina.base=${directory}`, `-Djava.io.tmpdir=${join(directory, 'temp')}`],
     ...[`-Drows=${rows}`, `-Dinvoices=${invoices}`],
     `--class-path=${['bootstrap.jar', 'tomcat-juli.jar'].map((jar) => join(home, 'bin', jar)).join(delimiter)}`,
     'org.apache.catalina.startup.Bootstrap',
-  ]);
+  ];
+  // TomEE 9 sets a security policy, which Java refuses from version 24 on. Debian's ActiveMQ brings Java 17.
+  return new Application(directory, args, '/usr/bin/java');
 }
