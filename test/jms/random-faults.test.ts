@@ -52,7 +52,10 @@ if (!isShortRun) {
     t.test(`the checker detects the bug ${name}`, async (t) => {
       const system = await startNode(t, edits);
       const act = droppingAct(system, async ({ history }) => {
-        await until('a violation', () => judge(history.events)[breaks].length > 0);
+        // During the run, a transaction also looks half done while one of its messages is still on its way.
+        const lasts = (violation: string): boolean =>
+          breaks !== 'halfTransactions' || violation.includes('was processed by');
+        await until('a violation', () => judge(history.events)[breaks].some(lasts));
       });
       const { verdict } = await conduct(system, [act]);
       t.ok(verdict[breaks]!.length > 0, breaks);
