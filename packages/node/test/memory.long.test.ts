@@ -221,7 +221,7 @@ t.test('queues without consumers count the room for a pattern that drains them',
 t.test('the last step makes room for the deliveries of such a pattern before it comes', async (t) => {
   const bench = await RunnerBench.start(1e9);
   const large = Object.assign(bench.attach('large'), { inputBytes: 20 * percent });
-  // The consumers of these queues would take 3 % of the memory, and their first deliveries 1 %.
+  // The consumers of these queues would take 3 % of the memory, and their first deliveries 2 %.
   for (let token = 1; token <= 1024; token++) bench.send('p', token, 10, `/queue/q.${token}`);
   await bench.commitAll();
   const isClosedAt = async (share: number): Promise<boolean> => {
@@ -230,8 +230,8 @@ t.test('the last step makes room for the deliveries of such a pattern before it 
     await bench.pass(5000);
     return isClosed(large);
   };
-  t.notOk(await isClosedAt(85.5));
-  t.ok(await isClosedAt(86.5));
+  t.notOk(await isClosedAt(84.5));
+  t.ok(await isClosedAt(85.5));
 });
 
 t.test('high resident memory empties the caches, and slows nobody', async (t) => {
