@@ -9,6 +9,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
+import { PortRanges } from './port-ranges.ts';
 import { errorPrefix, repeatPrefix } from './tap-report.ts';
 import type { Group } from './test-files.ts';
 
@@ -48,11 +49,6 @@ const togetherProgram = 'scripts/build/testing/together.js';
 /** tap ends a file at its time-out; a process whose event loop is blocked is killed this much later. */
 const graceSeconds = 15;
 
-/** The ports that a group may use on loopback (see test/harness/free-ports.ts). No test file needs that many. */
-const portsOfGroup = 200;
-const firstPort = 10_000;
-const portCount = 22_000;
-
 /**
  * Node.js 20 optimises functions so early that compiling takes up to a third of a test's CPU time. Later versions have no
  * such flag.
@@ -67,7 +63,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export class ProcessRunner {
   readonly #options: RunOptions;
   readonly #children = new Set<ChildProcess>();
-  #ports = Math.floor(Math.random() * portCount);
+  readonly #ports = new PortRanges();
   #cpuCounted: number;
 
   private constructor(options: RunOptions, cpuCounted: number) {
@@ -83,7 +79,6 @@ export class ProcessRunner {
   /** A group of one file runs as the plain program that people start. */
   async runGroup({ suite, files }: Group): Promise<GroupResult> {
     const { root, nodes } = this.#options;
-    this.#ports = (this.#ports + portsOfGroup) % portCount;
     const isAlone = files.length === 1;
     const seconds = suite.fileSecondsMax * files.length;
     const usesRegistry = suite.needs?.some((need) => need !== 'console') === true;
@@ -91,7 +86,6 @@ export class ProcessRunner {
       // Only package managers need the machine's certificates, and reading them delays each start of Node.js.
       ...(usesRegistry ? {} : { NODE_EXTRA_CA_CERTS: undefined }),
       ...suite.env,
-      TEST_FIRST_PORT: String(firstPort + this.#ports),
       TAP_SAVE_FIXTURE: '1',
       TAP_TIMEOUT: String(seconds),
       TAP_FAIL_SKIP: '1',
@@ -99,7 +93,9 @@ export class ProcessRunner {
     const flags = ['--enable-source-maps', ...lateOptimisation(suite.node ?? process.versions.node)];
     const args = [...flags, ...(isAlone ? files : [join(root, togetherProgram), ...files])];
     const node = suite.node === undefined ? process.execPath : nodes.get(suite.node)!;
-    const ended = await this.#run([node, ...args], env, seconds + graceSeconds, 'apart');
+    const ended = await this.#ports.use(async (port) =>
+      this.#run([node, ...args], { ...env, TEST_FIRST_PORT: String(port) }, seconds + graceSeconds, 'apart'),
+    );
     const failure = ended.failure ?? (hasFulfilledPlan(ended.output) ? null : 'ended before its tests did');
     await removeFixtures(root, isAlone ? files : files.map((file) => `${togetherProgram} ${file}`));
     const { ms, cpuSeconds, errors = '' } = ended;
