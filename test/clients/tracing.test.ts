@@ -78,13 +78,17 @@ t.test('a request, its job, each attempt and the work of the handler form one tr
 t.test(
   'a timeout and a NACK are errors, `postpone` is none, and jobs do not join the trace of the start',
   async (t) => {
+    const throwAtAbort = ({ signal }: { signal: AbortSignal }): Promise<never> =>
+      new Promise((_end, fail) => signal.addEventListener('abort', () => fail(new RangeError('aborted'))));
     await inSpan('start', async () => {
       await worker.work('/queue/hangs', () => new Promise(() => {}), { timeoutMs: 1, attempts: 1 });
+      await worker.work('/queue/aborts', throwAtAbort, { timeoutMs: 1, attempts: 1 });
       await worker.work('/queue/postpones', (job) => job.postpone(86_400_000));
       await worker.work('/queue/rejects', (job) => job.nack({ requeue: false }));
     });
-    for (const name of ['hangs', 'postpones', 'rejects']) await plain.send(`/queue/${name}`, '');
-    t.same(await readPaths(4), [
+    for (const name of ['aborts', 'hangs', 'postpones', 'rejects']) await plain.send(`/queue/${name}`, '');
+    t.same(await readPaths(5), [
+      'process /queue/aborts (timeout)',
       'process /queue/hangs (timeout)',
       'process /queue/postpones',
       'process /queue/rejects (rejected)',

@@ -7,7 +7,6 @@ import type { ConnectOptions } from './api/connecting.ts';
 import type { StompClient } from './api/stomp-client.ts';
 import type { WorkOptions } from './api/workers.ts';
 import type { JobAttempt, JobHandler } from './client-workers.ts';
-import type { JobRunner } from './job-worker.ts';
 
 export { levelOfUser } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';
@@ -26,14 +25,14 @@ class PageClient extends FailoverClient implements StompClient {
 
   protected noteChange(): void {}
 
-  protected attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
+  protected attemptOf(handler: JobHandler, options: WorkOptions): JobAttempt {
     if (options.timeoutMs !== undefined) refuse();
     return async (job) => {
       try {
         await handler(job);
         return 'done';
       } catch (thrown) {
-        report(thrown, job);
+        job.failure = { error: thrown };
         return { requeue: options.attempts !== 1, error: messageOfError(thrown) };
       }
     };

@@ -23,6 +23,7 @@ export interface ClientWorkersPorts {
   readonly clock: ClientClock;
   readonly subscribe: (call: string, destination: string, options: SubscribeOptions) => Promise<MessageStream>;
   readonly send: (frame: OutgoingFrame) => Promise<void>;
+  readonly hasKey: (queue: string, key: string) => Promise<boolean>;
   readonly flush: () => void;
   /** Runs a callback of the program, whose errors do not affect the client. */
   readonly notify: (callback: () => void) => void;
@@ -60,7 +61,10 @@ export class ClientWorkers {
     const headers = [...attemptHeaders(options, given, broker), ...given];
     if (broker.isLockstep) headers.push(['lockstep-worker', 'true']);
     const report = this.#reporter(options);
-    const runner = retryingRunner(this.#ports.attemptOf(handler, options, report), report);
+    const runner = {
+      ...retryingRunner(this.#ports.attemptOf(handler, options, report), report),
+      isKeyTaken: options.onError && ((job: Job) => this.#ports.hasKey(job.destination, job.key!).catch(() => false)),
+    };
     return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner);
   }
 

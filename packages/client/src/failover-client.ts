@@ -104,6 +104,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
       clock: runtime.clock,
       subscribe: (call, destination, given) => this.#subscribe(call, destination, given, 'worker'),
       send: (frame) => this.enqueue({ frames: [frame], isRepeatable: true }),
+      hasKey: (queue, key) => this.hasKey(queue, key),
       flush: () => this.flush(),
       notify: (callback) => this.#notify(callback),
       attemptOf: (...given) => this.attemptOf(...given),

@@ -91,6 +91,8 @@ export class IncomingMessage implements Job {
    * `JobRun` yet.
    */
   jobRun: JobRun | null | undefined;
+  /** Why the attempt has failed, until its worker has reported that. A handler can throw any value, also null. */
+  failure: { readonly error: unknown } | null = null;
 
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
     this.#frame = frame;

@@ -8,10 +8,15 @@ import type { MessageStream } from './message-stream.ts';
 
 /** What a worker does with each message. */
 export interface JobRunner {
-  /** Handles a message. Never rejects. */
+  /**
+   * Handles a message. Never rejects. If the runner sets the message's `failure`, the worker reports it after the NACK
+   * has taken effect, so that the program finds the key of a dead letter free.
+   */
   run(message: IncomingMessage, worker: JobWorker): Promise<HandlerOutcome>;
   /** Called if the acknowledgement of a finished job is lost, before the message can come again. */
   noteUnconfirmed?(message: IncomingMessage): void;
+  /** Asks the broker whether the job's key is in use. Never rejects. Missing if nothing depends on the answer. */
+  readonly isKeyTaken?: ((job: IncomingMessage) => Promise<boolean>) | undefined;
   readonly report: (error: unknown, message: IncomingMessage) => void;
 }
 
@@ -24,6 +29,8 @@ export type HandlerOutcome = 'done' | 'left' | NackOptions;
 const LOST_ADVICE = 'The job may come again. If its handler blocks the event loop for long, raise heartBeatMs.';
 /** A job waits for at most this many pauses, of a second each, for its attempt of a lost connection, which may hang. */
 const staleRunPausesMax = 30;
+/** A report waits for at most this many pauses for its job's key, which a later job may have taken. */
+const takenKeyPausesMax = 60;
 
 /** Runs a limited number of jobs at a time, one of each message group, and settles their messages. */
 export class JobWorker implements ClientWorker {
@@ -35,6 +42,8 @@ export class JobWorker implements ClientWorker {
   readonly turns: HandlerTurns;
   readonly #messages: MessageStream;
   readonly #runner: JobRunner;
+  /** The failed jobs whose reports wait for their keys, by id. */
+  readonly #leaving = new Map<string, IncomingMessage>();
   /** Jobs whose handlers run, also those of lost connections. */
   #running = 0;
   /** The running jobs, plus the jobs whose acknowledgements have no receipt yet. */
@@ -84,6 +93,13 @@ export class JobWorker implements ClientWorker {
     this.#notifyLoop();
   }
 
+  /** Reports the job's `failure`, if that is still due. It precedes the reports of the errors that follow from it. */
+  reportFailure(job: IncomingMessage): void {
+    const { failure } = job;
+    job.failure = null;
+    if (failure !== null) this.#runner.report(failure.error, job);
+  }
+
   async #loop(concurrency: number): Promise<void> {
     try {
       for (;;) {
@@ -104,6 +120,9 @@ export class JobWorker implements ClientWorker {
     this.#unsettled++;
     const { turns } = this;
     message.isStarting = true;
+    // The job has come again instead of leaving its queue, so its earlier failure need not wait any longer.
+    const earlier = this.#leaving.size === 0 ? undefined : this.#leaving.get(message.id);
+    if (earlier !== undefined) this.reportFailure(earlier);
     // If the earlier attempt finishes the job, the runner only acknowledges this delivery.
     for (let pauses = 0; pauses < staleRunPausesMax && this.#followsStaleRun(message); pauses++) await this.pause();
     for (let pause = turns.findPause(); pause !== null; pause = turns.findPause()) await pause;
@@ -122,23 +141,54 @@ export class JobWorker implements ClientWorker {
     if (isLost) this.#reportLoss(message);
     let settling = isLost ? null : settle(message, outcome);
     if (turns.claimFlush(startedMs)) turns.flush();
-    this.freePlace(message);
-    const next = this.#messages.endJob(message);
-    if (next !== undefined) void this.#work(next);
+    // A failed job keeps its place until it is reported, because the program may then stop the worker.
+    const hasFailed = message.failure !== null;
+    if (!hasFailed) this.#endJob(message);
+    let isConfirmed = false;
     // The ACK or NACK is repeated after a temporary refusal, because an unsettled message takes its place in the
     // prefetch window for ever.
     while (settling !== null) {
       try {
-        if (!(await settling) && isFinished) this.#reportLoss(message);
+        isConfirmed = await settling;
+        if (!isConfirmed && isFinished) this.#reportLoss(message);
         settling = null;
       } catch (error) {
         if (isTemporaryError(error)) await this.pause();
-        else this.#runner.report(error, message);
+        else {
+          this.reportFailure(message);
+          this.#runner.report(error, message);
+        }
         settling = isTemporaryError(error) ? settle(message, outcome) : null;
       }
     }
+    if (hasFailed) await this.#endFailedJob(message, isConfirmed);
     this.#unsettled--;
     this.#notifyLoop();
+  }
+
+  #endJob(message: IncomingMessage): void {
+    this.freePlace(message);
+    const next = this.#messages.endJob(message);
+    if (next !== undefined) void this.#work(next);
+  }
+
+  /**
+   * If the connection of a last delivery is lost, the job becomes a dead letter only when the master learns of that
+   * loss, which can be long after the client has reconnected. The report then waits until the job's key is free.
+   */
+  async #endFailedJob(job: IncomingMessage, isConfirmed: boolean): Promise<void> {
+    const { isKeyTaken } = this.#runner;
+    const isLeaving = !isConfirmed && job.isStale && job.header('lockstep-last-delivery') === 'true';
+    if (!isLeaving || job.key === null || isKeyTaken === undefined) {
+      this.reportFailure(job);
+      return this.#endJob(job);
+    }
+    this.#leaving.set(job.id, job);
+    this.#endJob(job);
+    for (let pauses = 0; pauses < takenKeyPausesMax && job.failure !== null && (await isKeyTaken(job)); pauses++)
+      await this.pause();
+    if (this.#leaving.get(job.id) === job) this.#leaving.delete(job.id);
+    this.reportFailure(job);
   }
 
   #followsStaleRun(message: IncomingMessage): boolean {

@@ -34,8 +34,11 @@ export class Responder implements JobRunner {
       if (!expectsReply) return 'done';
       reply = resultReply(request, result);
     } catch (error) {
+      if (!expectsReply) {
+        request.failure = { error };
+        return { requeue: false, error: messageOfError(error) };
+      }
       this.report(error, request);
-      if (!expectsReply) return { requeue: false, error: messageOfError(error) };
       reply = errorReply(request, error);
     }
     // The handler has called `nack` itself, so this attempt sends no reply. If the request is delivered again, a later

@@ -113,6 +113,21 @@ t.test('a handler settles its job alone if the stream refuses the record', async
   t.match(one.said.slice(-3), ['COMMIT', 'NACK ack-1', /^SEND .*"state":"failed"/]);
 });
 
+t.test('a last failure that cannot share a transaction with its NACK is recorded after that NACK', async (t) => {
+  const { bench, one, client } = await openClient();
+  await bench.run(() => client.work(QUEUE, () => Promise.reject(new Error('broken')), { attempts: 1 }));
+  one.onFrame = (frame, session) => {
+    if (frame.command !== 'COMMIT') return false;
+    session.say('ERROR', { 'receipt-id': frame.header('receipt')!, refused: 'temporary', message: 'full' });
+    return true;
+  };
+  one.session.deliver(one.frames[1]!.header('id')!, '1', 'job', { 'job-handle': ID, 'job-handle-queue': QUEUE });
+  await bench.pass(100);
+  deliverRecords(one, 1, [], { lockstepBatch: '1' });
+  await bench.pass(1000);
+  t.match(one.said.slice(-3), ['COMMIT', 'NACK ack-1', /^SEND .*"failed"/]);
+});
+
 t.test('an acknowledged job is done when its worker renews the record no longer', async (t) => {
   const { bench, one, client } = await openClient();
   const codes: string[] = [];

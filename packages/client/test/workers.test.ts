@@ -103,6 +103,85 @@ t.test('a lost acknowledgement is reported, and its job does not run again', asy
   t.match(errors[0], { code: 'lost', message: /acknowledgement of message 1/, advice: /heartBeatMs/ });
 });
 
+t.test('a failure is reported after the receipt of its NACK, and before the next job starts', async (t) => {
+  for (const headers of [{}, { JMSXGroupID: 'g' }]) {
+    const started: string[][] = [];
+    const onError = (): void => void started.push([...jobs.keys()]);
+    const { bench, one, jobs, deliver } = await startWorker({ prefetch: 2, onError });
+    await deliver(one, ['1', '2'], headers);
+    one.sendsReceipts = false;
+    jobs.get('1')!.fail(null);
+    await bench.pass(100);
+    t.same([one.said, started], [['NACK ack-1'], []]);
+    one.session.say('RECEIPT', { 'receipt-id': one.frames[0]!.header('receipt')! });
+    await bench.pass(100);
+    t.same([started, jobs.size], [[['1']], 2]);
+  }
+});
+
+t.test('`close` waits for the report of a failure, and for the job that the callback sends', async (t) => {
+  const onError = (): void => void client.send('/queue/a', 'next');
+  const { bench, one, client, jobs, deliver } = await startWorker({ onError });
+  await deliver(one, ['1']);
+  const closing = client.close();
+  jobs.get('1')!.fail(new Error('broken'));
+  await bench.run(() => closing);
+  t.same(
+    one.said.filter((frame) => frame !== 'UNSUBSCRIBE'),
+    ['NACK ack-1', 'SEND /queue/a next', 'DISCONNECT'],
+  );
+});
+
+const LAST_WITH_KEY = { 'lockstep-last-delivery': 'true', 'lockstep-message-key': 'k' };
+
+/** A job fails, and its NACK is lost with the first broker. The second broker answers that the key is taken. */
+async function loseNack(headers: object) {
+  const errors: unknown[] = [];
+  const started = await startWorker({ onError: (error) => errors.push(error) });
+  const { bench, one, two, jobs, deliver } = started;
+  const key = { result: 'present' };
+  two.onFrame = (frame, session) => {
+    if (frame.header('lockstep-key-action') !== 'ask') return false;
+    session.say('RECEIPT', { 'receipt-id': frame.header('receipt')!, 'lockstep-key-result': key.result });
+    return true;
+  };
+  await deliver(one, ['1'], headers);
+  one.sendsReceipts = false;
+  jobs.get('1')!.fail('broken');
+  await bench.until(() => one.said.includes('NACK ack-1'));
+  bench.world.host('one').kill();
+  await bench.until(() => two.said.includes('SUBSCRIBE /queue/a'));
+  return { ...started, errors, key };
+}
+
+t.test('a failure whose NACK is lost is reported at once, unless a key is about to become free', async (t) => {
+  for (const headers of [{ 'lockstep-last-delivery': 'true' }, { 'lockstep-message-key': 'k' }])
+    t.same((await loseNack(headers)).errors, ['broken']);
+});
+
+t.test('a last failure whose NACK is lost is reported once, when its key is free', async (t) => {
+  type Loss = Awaited<ReturnType<typeof loseNack>>;
+  const endings: Record<string, (loss: Loss) => unknown> = {
+    'the key is free': ({ key }) => (key.result = 'absent'),
+    'the job comes again': ({ two, deliver }) => deliver(two, ['1'], { redelivered: 'true' }),
+    'a later job keeps the key': ({ bench }) => bench.pass(40_000),
+    'the client closes': ({ bench, client }) => bench.run(() => client.close({ timeoutMs: 0 })),
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    const loss = await loseNack(LAST_WITH_KEY);
+    const { bench, two, jobs, deliver, errors } = loss;
+    await deliver(two, ['2']);
+    await bench.pass(25_000);
+    t.same([errors, jobs.size], [[], 2], 'other jobs run meanwhile');
+    jobs.get('2')!.end();
+    await end(loss);
+    await bench.pass(1500);
+    t.same(errors, ['broken'], name);
+    await bench.pass(60_000);
+    t.same(errors, ['broken']);
+  }
+});
+
 t.test('a job runs again if its transaction is lost, even if the handler ignores that', async (t) => {
   const bench = new ClientBench();
   const [one, two] = [await bench.broker('one'), await bench.broker('two')];

@@ -277,7 +277,7 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
       // The result cannot be stored. The job fails for good, because another attempt would do the work again and fail
       // in the same way.
       const error = new StompClientError('misuse', `work: cannot store the result: ${messageOfError(cause)}`, cause);
-      this.#ports.report(error, job);
+      job.failure = { error };
       return this.fail(error, { requeue: false, error });
     }
     return this.#settle(record, 'done');
@@ -359,6 +359,9 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
     // The connection is lost, so the broker has not counted this failure, and delivers the job again. The failure gets
     // no record.
     if (outcome !== 'done' && job.isStale && !isSettled) return outcome;
+    // A producer that sees the last failure may submit the job's key again, so the job must leave before its record. The
+    // worker repeats a refused NACK.
+    if (outcome !== 'done' && !isSettled && this.#isLastFailure(outcome)) await job.nack(outcome).catch(() => {});
     states.attempts.flush();
     const storing = this.#store(record);
     // After a lost connection, this call does not wait for the record, because the worker must learn of the lost
@@ -370,7 +373,10 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
   #store(record: string): Promise<void> {
     if (this.#nextProgress !== null) this.states.store(this.#nextProgress).catch(() => {});
     this.#nextProgress = null;
-    return this.states.store(record).catch((error: unknown) => this.#ports.report(error, this.job));
+    return this.states.store(record).catch((error: unknown) => {
+      this.#worker.reportFailure(this.job);
+      this.#ports.report(error, this.job);
+    });
   }
 
   #record(fields: Omit<JobRecord, 'id' | 'attempt'>): string {

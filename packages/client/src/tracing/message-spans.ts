@@ -99,7 +99,7 @@ export class MessageSpans {
     this.#handlerContexts.set(message, context);
     try {
       const result = await this.#api.context.with(context, () => handler(message));
-      const failure = findFailure(message);
+      const failure = findTimeout(message) ?? findFailure(message);
       if (failure !== null) this.failProcessing(message, failure);
       else if (this.#processing.delete(message)) span.end();
       return result;
@@ -114,7 +114,7 @@ export class MessageSpans {
     const span = this.#processing.get(message);
     if (span === undefined) return;
     this.#processing.delete(message);
-    markFailed(span, error);
+    markFailed(span, findTimeout(message) ?? error);
     span.end();
   }
 
@@ -189,6 +189,12 @@ function markFailed(span: Span, error: unknown): void {
   span.setAttributes({ 'error.type': String(code ?? (isError ? error.name : '_OTHER')) });
   span.setStatus({ code: errorStatus, message });
   if (isError) span.recordException(error);
+}
+
+/** An attempt that has exceeded `timeoutMs` has failed for that reason, however its handler ends afterwards. */
+function findTimeout(message: ReceivedMessage): unknown {
+  const reason = ((message as IncomingMessage).jobRun as HandlerRun | null | undefined)?.reason;
+  return reason?.code === 'timeout' ? reason : null;
 }
 
 /**

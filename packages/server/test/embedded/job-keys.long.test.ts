@@ -2,7 +2,7 @@
 import { EventEmitter, once } from 'node:events';
 
 import { connect } from '@lockstep/client';
-import type { Job, StompClient } from '@lockstep/client';
+import type { Job, StompClient, WorkOptions } from '@lockstep/client';
 import { hashPassword } from '@lockstep/security';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -24,6 +24,8 @@ const broker = await createBroker({
   destinations: [
     { match: '/queue/last', maxMessages: 1, whenFull: 'drop-oldest' },
     { match: '/queue/full', maxMessages: 1, whenFull: 'wait' },
+    { match: '/queue/failed.policy.*', maxDeliveries: 2, deadLetter: 'individual' },
+    { match: '/queue/blocked.*', maxMessages: 1, whenFull: 'wait' },
     { match: '/queue/log', stream: true },
     { match: '/queue/>', deadLetter: 'individual' },
   ],
@@ -56,6 +58,99 @@ t.test('a key gives the handle of the existing job, and is free when that has en
   await t.rejects(client.submit('/queue/plain', '', { key }), { code: 'refused', message: /has no handle/ });
   await t.rejects(client.send('/queue/plain', '', { ifExists: 'replace' }), { code: 'misuse' });
   await t.resolves(client.submit('/queue/log', ''), 'a stream takes a job without a key');
+});
+
+function fail(): never {
+  throw new Error('broken');
+}
+
+t.test('after the last attempt, `onError` can add a job with the same key', async (t) => {
+  const [worker, other] = [await open(t), await open(t)];
+  const cases: Record<string, [WorkOptions, () => unknown]> = {
+    once: [{ attempts: 1 }, fail],
+    twice: [{ attempts: 2 }, fail],
+    policy: [{}, fail],
+    timeout: [{ attempts: 2, timeoutMs: 1 }, () => new Promise(() => {})],
+    result: [{ attempts: 1 }, () => 1n],
+  };
+  for (const [name, [options, attempt]] of Object.entries(cases))
+    for (const call of name === 'result' ? (['submit'] as const) : (['send', 'submit'] as const))
+      for (const [index, adder] of [worker, other].entries()) {
+        const queue = `/queue/failed.${name}.${call}${index}`;
+        const events = new EventEmitter();
+        const [added, ran] = [once(events, 'added'), once(events, 'ran')];
+        const add = async (client: StompClient, body: string): Promise<string> =>
+          call === 'send'
+            ? client.send(queue, body, { key: 'k' })
+            : (await client.submit(queue, body, { key: 'k' })).id;
+        const first = await add(worker, 'first');
+        await worker.work(queue, (job) => (job.text() === 'first' ? attempt() : events.emit('ran')), {
+          ...options,
+          retryDelayMs: 0,
+          onError: (_error, job) => {
+            if (job.attempt === (options.attempts ?? 2)) events.emit('added', add(adder, 'next'));
+          },
+        });
+        const next = await ((await added)[0] as Promise<string>);
+        const isStored = call === 'send' ? next === 'stored' : next !== first;
+        if (t.ok(isStored, queue)) await ran;
+      }
+});
+
+t.test('a job that `onError` adds with `replace` runs, and the failed job is a dead letter', async (t) => {
+  const client = await open(t);
+  const queue = '/queue/replaced';
+  const events = new EventEmitter();
+  const ran = once(events, 'ran');
+  const onError = (): void => void client.send(queue, 'next', { key: 'k', ifExists: 'replace' });
+  await client.send(queue, 'first', { key: 'k' });
+  await client.work(queue, (job) => (job.text() === 'first' ? fail() : events.emit('ran')), { attempts: 1, onError });
+  await ran;
+  t.equal((await client.pull('/queue/DLQ.replaced'))?.text(), 'first');
+});
+
+t.test('a handler can reject its job and add one with the same key in one transaction', async (t) => {
+  const client = await open(t);
+  const queue = '/queue/atomic';
+  await client.send(queue, 'first', { key: 'k' });
+  const next = await new Promise((resolve) => {
+    void client.work(queue, (job) => {
+      if (job.text() !== 'first') return resolve(job.text());
+      const transaction = client.begin();
+      transaction.nack(job, { requeue: false });
+      transaction.send(queue, 'next', { key: 'k' });
+      return transaction.commit();
+    });
+  });
+  t.same([next, (await client.pull('/queue/DLQ.atomic'))?.text()], ['next', 'first']);
+});
+
+t.test('`onError` of `respond` finds the key of a rejected message free', async (t) => {
+  const client = await open(t);
+  await client.send('/queue/unanswered', '', { key: 'k' });
+  const isTaken = new Promise((resolve) => {
+    void client.respond('/queue/unanswered', fail, { onError: () => resolve(client.hasKey('/queue/unanswered', 'k')) });
+  });
+  t.equal(await isTaken, false);
+});
+
+t.test('a failure is reported while a SEND or COMMIT of its handler waits for a full queue', async (t) => {
+  for (const name of ['send', 'commit']) {
+    const client = await open(t);
+    const full = `/queue/blocked.${name}`;
+    await client.send(full, '');
+    const handler = (job: Job): never => {
+      const transaction = client.begin();
+      transaction.ack(job);
+      transaction.send(full, '');
+      (name === 'send' ? client.send(full, '') : transaction.commit()).catch(() => {});
+      fail();
+    };
+    await client.send(`/queue/waits.${name}`, '');
+    const error = await new Promise((onError) => void client.work(`/queue/waits.${name}`, handler, { onError }));
+    t.match(error, { message: 'broken' });
+    await administer('DELETE', `queues/blocked.${name}/messages`);
+  }
 });
 
 t.test('a job that has ended keeps no successor out, although its message is left', async (t) => {
