@@ -68,8 +68,9 @@ export class Slapd {
     const lines = [
       ...['core', 'cosine', 'nis', 'inetorgperson'].map((name) => `include /etc/ldap/schema/${name}.schema`),
 
-      // The flags of an account in Active Directory.
+      // The flags of an account in Active Directory, and the time of its last change of password.
       "attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )",
+      "attributetype ( 1.2.840.113556.1.4.96 NAME 'pwdLastSet' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )",
       'modulepath /usr/lib/ldap',
       'moduleload back_mdb',
       'moduleload ppolicy',
@@ -116,6 +117,10 @@ export class Slapd {
 
   replace(dn: string, attribute: string, value: string): void {
     this.#run('ldapmodify', [], `dn: ${dn}\nchangetype: modify\nreplace: ${attribute}\n${attribute}: ${value}\n`);
+  }
+
+  removeValue(dn: string, attribute: string, value: string): void {
+    this.#run('ldapmodify', [], `dn: ${dn}\nchangetype: modify\ndelete: ${attribute}\n${attribute}: ${value}\n`);
   }
 
   delete(dn: string): void {

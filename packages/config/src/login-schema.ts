@@ -73,7 +73,7 @@ export const ldap = sectionKey(
     ),
     cache: timeKey(
       'no cache',
-      'How long the node accepts a correct password again, with the same groups, without asking the directory. Unless `bindDn` contains `{name}`, it also looks up the users of open sessions this often, at most once a minute.',
+      'How long the node accepts a correct password again, with the same groups, without asking the directory. It also checks the users and passwords of open sessions this often, at most once a minute. With 0, it never sends a password a second time.',
     ).prefault('5m'),
   },
 );

@@ -1,31 +1,115 @@
 import type { Clock } from '@lockstep/kernel';
 
 import { areSameGroups } from './external-access.ts';
-import type { ExternalIdentity } from './external-access.ts';
+import type { ExternalIdentity, LoginVerdict } from './external-access.ts';
+import type { SealedPasscode } from './sealed-passcode.ts';
 
 /** What the directory has last said about a user. All sessions of that user share it. */
-export interface DirectoryUser {
+interface DirectoryUser {
   groups: readonly string[];
   isRemoved: boolean;
+  /** The sessions that are open (`Access.hold`). */
+  readonly sessions: Set<DirectorySession>;
 }
 
-/**
- * `removed`: the directory lacks the user, or has disabled the account. `present`: it has the user, but cannot tell the
- * groups. Null: it can tell nothing.
- */
-export type LookupResult = Pick<ExternalIdentity, 'groups'> | 'removed' | 'present' | null;
+/** What the directory tells about a user without a password. An absent part cannot be looked up. */
+type FoundUser = Partial<Pick<ExternalIdentity, 'groups' | 'passwordVersion'>>;
+
+/** `removed`: the directory lacks the user, or has disabled the account. Null: it has given no usable answer. */
+export type LookupResult = FoundUser | 'removed' | null;
+
+interface Credentials {
+  readonly login: string;
+  readonly passcode: SealedPasscode;
+  /** The same for all logins of the user with this passcode, however they spell the name. */
+  readonly fingerprint: string;
+}
 
 export interface DirectoryUsersPorts {
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   /** Never rejects. */
   lookUp(name: string): Promise<LookupResult>;
-  /** The user is removed, or has other groups. */
+  /** Whether `verify` may be called. */
+  allowsBinds(): boolean;
+  /** Checks a passcode as a login does, without the cache. Never rejects. */
+  verify(login: string, passcode: string): Promise<LoginVerdict>;
+  /** The user is removed, has other groups, or has lost sessions. */
   onChanged(name: string): void;
 }
 
 /**
- * Keeps the sessions of the directory's users up to date, by looking one user up after the other. Nothing reports the
- * end of a session, so a user is known for as long as a session refers to it.
+ * How long a session outlasts a lock of its account that keeps the node from checking the passcode.
+ * Usual lockouts after wrong guesses end sooner. A longer lock is an administrator's, or may hide a new password.
+ */
+const lockedMsMax = 3_600_000;
+
+/** One login of a user. */
+export class DirectorySession {
+  readonly expiresAtMs: number;
+  /** The directory's answer when it last accepted the passcode. */
+  accepted: ExternalIdentity;
+  /** Null if the passcode must not be sent again, and after the end of the session. */
+  credentials: Credentials | null;
+  isOutdated = false;
+  readonly #user: DirectoryUser;
+  #holders = 0;
+  #lockedSinceMs: number | null = null;
+
+  constructor(user: DirectoryUser, identity: ExternalIdentity, credentials: Credentials | null) {
+    this.#user = user;
+    this.expiresAtMs = identity.expiresAtMs;
+    this.accepted = identity;
+    this.credentials = credentials;
+  }
+
+  get groups(): readonly string[] {
+    return this.#user.groups;
+  }
+
+  /** Why the directory has ended the session; null if it has not. */
+  get refusal(): string | null {
+    const { name } = this.accepted;
+    if (this.#user.isRemoved) return `The directory has removed or disabled the user ${name}`;
+    return this.isOutdated ? `The directory no longer accepts the passcode of ${name}: log in again` : null;
+  }
+
+  /** See `Access.hold`. */
+  hold(): () => void {
+    this.#holders++;
+    this.#user.sessions.add(this);
+    let isHeld = true;
+    return () => {
+      if (isHeld && --this.#holders === 0) this.close();
+      isHeld = false;
+    };
+  }
+
+  /**
+   * Takes the directory's answer to the passcode. `isSuspect`: the password has changed. A lock then ends the session at
+   * once, because a thief could lock the account to keep the session.
+   */
+  applyVerdict(verdict: LoginVerdict, isSuspect: boolean, nowMs: number): void {
+    if (verdict === 'unavailable') return;
+    this.#lockedSinceMs = 'refusal' in verdict && verdict.isLocked ? (this.#lockedSinceMs ?? nowMs) : null;
+    if ('refusal' in verdict) {
+      const isLongLocked = this.#lockedSinceMs !== null && nowMs - this.#lockedSinceMs >= lockedMsMax;
+      this.isOutdated = verdict.endsSessions ?? (isLongLocked || (isSuspect && verdict.isShown !== true));
+    } else if (verdict.name === this.accepted.name) this.accepted = verdict;
+    else this.isOutdated = true;
+  }
+
+  close(): void {
+    this.#user.sessions.delete(this);
+    this.credentials = null;
+  }
+}
+
+/**
+ * Keeps the sessions of the directory's users up to date, by checking one user after the other. A user is known for as
+ * long as an access refers to it.
+ *
+ * A check begins with a lookup, and sends a session's passcode only if the lookup leaves a doubt. A bind has side
+ * effects: it fails with a one-time password, uses up a grace login, and resets the count of wrong guesses.
  */
 export class DirectoryUsers {
   readonly #ports: DirectoryUsersPorts;
@@ -40,21 +124,22 @@ export class DirectoryUsers {
     this.#checkedAtMs = ports.clock.monotonicMs();
   }
 
-  /** Returns the user for a new session. `identity` may come from a cache, so a known user keeps its groups. */
-  enter({ name, groups }: ExternalIdentity): DirectoryUser {
-    const user = this.#users.get(name)?.deref() ?? { groups, isRemoved: false };
+  /** Returns a new session. `identity` may come from a cache, so a known user keeps its groups. */
+  enter(identity: ExternalIdentity, credentials: Credentials | null): DirectorySession {
+    const { name, groups } = identity;
+    const user = this.#users.get(name)?.deref() ?? { groups, isRemoved: false, sessions: new Set() };
     this.#users.set(name, new WeakRef(user));
-    return user;
+    return new DirectorySession(user, identity, credentials);
   }
 
   /** Applies an answer of the directory to the user's sessions. */
   update(name: string, result: LookupResult): void {
     const user = this.#users.get(name)?.deref();
-    if (user === undefined || result === null || result === 'present') return;
+    if (user === undefined || result === null) return;
     if (result === 'removed') {
       user.isRemoved = true;
       this.#users.delete(name);
-    } else if (areSameGroups(user.groups, result.groups)) return;
+    } else if (result.groups === undefined || areSameGroups(user.groups, result.groups)) return;
     else user.groups = result.groups;
     this.#ports.onChanged(name);
   }
@@ -78,10 +163,37 @@ export class DirectoryUsers {
     this.#isChecking = true;
     this.#isDue = false;
     for (const name of [...this.#users.keys()]) {
-      if (this.#users.get(name)?.deref() === undefined) this.#users.delete(name);
-      else this.update(name, await this.#ports.lookUp(name));
+      const user = this.#users.get(name)?.deref();
+      if (user === undefined) this.#users.delete(name);
+      else await this.#check(name, user);
     }
     this.#isChecking = false;
     this.#checkedAtMs = this.#ports.clock.monotonicMs();
+  }
+
+  async #check(name: string, user: DirectoryUser): Promise<void> {
+    const ports = this.#ports;
+    for (const session of user.sessions) if (session.expiresAtMs <= ports.clock.wallMs()) session.close();
+    // A session that begins during the lookup may have a newer password than the lookup finds.
+    const sessions = [...user.sessions];
+    const found = await ports.lookUp(name);
+    this.update(name, found);
+    if (found === null || found === 'removed') return;
+    const verdicts = new Map<string, LoginVerdict>();
+    for (const session of sessions) {
+      if (!user.sessions.has(session)) continue;
+      const { accepted, credentials } = session;
+      const isChanged = found.passwordVersion !== undefined && found.passwordVersion !== accepted.passwordVersion;
+      const isSuspect = isChanged || accepted.mayBeOldPassword === true;
+      if (credentials === null || !ports.allowsBinds()) session.isOutdated = isChanged;
+      else if (isSuspect || !found.passwordVersion || found.groups === undefined) {
+        const { login, passcode, fingerprint } = credentials;
+        const verdict = verdicts.get(fingerprint) ?? (await ports.verify(login, passcode.open()));
+        verdicts.set(fingerprint, verdict);
+        session.applyVerdict(verdict, isSuspect, ports.clock.monotonicMs());
+      }
+      if (session.isOutdated) session.close();
+    }
+    if (sessions.some(({ isOutdated }) => isOutdated)) ports.onChanged(name);
   }
 }

@@ -10,7 +10,27 @@ export interface ExternalIdentity {
   readonly groups: readonly string[];
   /** End of the session by the wall clock, milliseconds since the epoch; Infinity: none. */
   readonly expiresAtMs: number;
+  /** Changes when the account gets a new password; empty or absent if the directory does not show that. */
+  readonly passwordVersion?: string;
+  /** The password is so new that the directory may have accepted the previous one. */
+  readonly mayBeOldPassword?: boolean;
 }
+
+export interface LoginRefusal {
+  readonly refusal: string;
+  /** The directory has accepted the password, so the client may learn the reason. */
+  readonly isShown?: true;
+  /**
+   * The password is wrong, or the account is removed or disabled. Absent for a lockout, which a stranger can cause, and
+   * for an expired password.
+   */
+  readonly endsSessions?: true;
+  /** The account is locked, so the directory has not looked at the password. */
+  readonly isLocked?: true;
+}
+
+/** The result of a check. `unavailable`: no server could decide, and `LoginService.failures` has the reasons. */
+export type LoginVerdict = ExternalIdentity | LoginRefusal | 'unavailable';
 
 export function areSameGroups(a: readonly string[], b: readonly string[]): boolean {
   return JSON.stringify(a.toSorted()) === JSON.stringify(b.toSorted());
@@ -43,7 +63,7 @@ export interface ExternalAccessParts {
   /** Returns why the current settings no longer admit the user; null if they do. */
   readonly findRefusal: () => string | null;
   /** Its groups replace those of the login. */
-  readonly directoryUser?: Pick<ExternalIdentity, 'groups'> | undefined;
+  readonly directorySession?: (Pick<ExternalIdentity, 'groups'> & Required<Pick<Access, 'hold'>>) | undefined;
   /** Null: the user has logged in with a password. */
   readonly checkToken: CheckToken | null;
 }
@@ -94,7 +114,7 @@ export class ExternalAccess implements Access {
   }
 
   get groups(): readonly string[] {
-    return (this.#parts.directoryUser ?? this.#identity).groups;
+    return (this.#parts.directorySession ?? this.#identity).groups;
   }
 
   get source(): ExternalAccessParts['source'] {
@@ -119,6 +139,10 @@ export class ExternalAccess implements Access {
     if (this.#uncheckedToken !== null)
       return `The token of ${this.user} has expired, and the keys of the issuer cannot be fetched to check the new one: try again later`;
     return `The ${this.token === undefined ? 'session' : 'token'} of ${this.user} has expired: log in again`;
+  }
+
+  hold(): () => void {
+    return this.#parts.directorySession?.hold() ?? (() => {});
   }
 
   maySendAs(user: string): boolean {

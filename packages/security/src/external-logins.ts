@@ -3,26 +3,18 @@ import type { Clock, Logger } from '@lockstep/kernel';
 import type { AlarmCondition } from '@lockstep/node';
 
 import { DirectoryUsers } from './directory-users.ts';
-import type { DirectoryUser, LookupResult } from './directory-users.ts';
+import type { DirectorySession, LookupResult } from './directory-users.ts';
 import { ExternalAccess } from './external-access.ts';
-import type { GroupPermissions, ExternalIdentity } from './external-access.ts';
+import type { GroupPermissions, ExternalIdentity, LoginRefusal, LoginVerdict } from './external-access.ts';
 import { explainMisspelledGroup, findMisspelledGroups } from './group-spellings.ts';
 import { forgetOldest } from './login-cache.ts';
 import type { LoginTrace } from './login-step.ts';
 import { defaultPasswordQueueLimits, PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher } from './password-queue.ts';
 import { refused, tooManyLogins, tryAgainLater, wrongLogin } from './refusals.ts';
+import { SealedPasscode } from './sealed-passcode.ts';
 import { isUserName, realmsOf } from './security-settings.ts';
 import type { LdapSettings, OidcSettings, SecuritySettings } from './security-settings.ts';
-
-export interface LoginRefusal {
-  readonly refusal: string;
-  /** The directory has accepted the password, so the client may learn the reason. */
-  readonly isShown?: true;
-}
-
-/** The result of a check. `unavailable`: no server could decide, and `LoginService.failures` has the reasons. */
-export type LoginVerdict = ExternalIdentity | LoginRefusal | 'unavailable';
 
 /** A directory or an issuer of tokens. Its promises never reject. */
 export interface LoginService {
@@ -70,7 +62,7 @@ const issuerUnavailable = 'the keys of the issuer cannot be fetched now: try aga
  * reconnects at once.
  */
 const refusalCacheMs = 5000;
-/** Users with sessions are looked up once in `cache`, but not more often than this. */
+/** Users with sessions are checked once in `cache`, but not more often than this. */
 const lookupIntervalMsMin = 60_000;
 const probeIntervalMs = { working: 30_000, failing: 3000 };
 
@@ -158,6 +150,8 @@ export class ExternalLogins {
         const result = (await source?.lookUp(name)) ?? null;
         return source === this.#ldap ? result : null;
       },
+      allowsBinds: () => this.#allowsBinds,
+      verify: (login, passcode) => this.#verify(login, passcode),
       onChanged: (name) => {
         this.#forgetCached(name);
         permissions.recheckSessions();
@@ -180,7 +174,7 @@ export class ExternalLogins {
 
   /**
    * Forgets the cached logins of this user, or with null of all users, so that their next login asks the directory.
-   * With null, the users of open sessions are looked up soon.
+   * With null, the users of open sessions are checked soon.
    */
   forgetLogins(user: string | null): void {
     this.#forgettings++;
@@ -207,6 +201,11 @@ export class ExternalLogins {
     return this.#ldap !== null;
   }
 
+  /** `cache: 0` is the setting for one-time passwords, which the node must not send a second time. */
+  get #allowsBinds(): boolean {
+    return (this.#ldap?.settings.cache ?? 0) > 0;
+  }
+
   get acceptsTokens(): boolean {
     return this.#oidc !== null;
   }
@@ -216,7 +215,7 @@ export class ExternalLogins {
     return this.#queue.failures + this.#refusedTokens;
   }
 
-  /** Call it regularly: it also probes the servers, and looks up the users that have sessions. */
+  /** Call it regularly: it also probes the servers, and checks the users that have sessions. */
   findAlarms(): readonly AlarmCondition[] {
     if (this.#ldap !== null) this.#users.checkIfDue(Math.max(this.#ldap.settings.cache, lookupIntervalMsMin));
     const ofDirectory = this.#ldap?.findFailures(this.#clock) ?? [];
@@ -259,7 +258,15 @@ export class ExternalLogins {
       if (verdict === 'unavailable') return answer(refused(`the directory cannot check logins now: ${tryAgainLater}`));
       if ('refusal' in verdict) return answer(verdict.isShown ? refused(verdict.refusal) : wrongLogin(login));
       if (this.#findFault(verdict) !== null) return answer(wrongLogin(login));
-      answer(this.#enter('ldap', { ...verdict, expiresAtMs: this.#clock.wallMs() + sessionMs }));
+      const identity = { ...verdict, expiresAtMs: this.#clock.wallMs() + sessionMs };
+      const credentials = this.#allowsBinds
+        ? {
+            login,
+            passcode: new SealedPasscode(passcode),
+            fingerprint: this.#hasher.fingerprint(verdict.name, passcode),
+          }
+        : null;
+      answer(this.#enter('ldap', identity, this.#users.enter(identity, credentials)));
     };
     if (!isPlausible(passcode) || this.#findFault({ name: login }) !== null) {
       answer(wrongLogin(login));
@@ -282,10 +289,7 @@ export class ExternalLogins {
       // directory counts one failure.
       const running = this.#checks.get(fingerprint);
       if (running !== undefined && (await running.then(answerFromCache))) return null;
-      const checking = this.#askDirectory(fingerprint, login, passcode);
-      this.#checks.set(fingerprint, checking);
-      const verdict = await checking;
-      this.#checks.delete(fingerprint);
+      const verdict = await this.#runCheck(fingerprint, login, passcode);
       decide(verdict);
       return verdict === 'unavailable' ? null : 'name' in verdict || verdict.isShown === true;
     };
@@ -344,6 +348,24 @@ export class ExternalLogins {
     }
   }
 
+  /**
+   * Checks the passcode of open sessions again. It does not run beside a login with the same passcode, so that a wrong
+   * one costs one failure.
+   */
+  async #verify(login: string, passcode: string): Promise<LoginVerdict> {
+    const fingerprint = this.#hasher.fingerprint(login, passcode);
+    await this.#checks.get(fingerprint);
+    return this.#runCheck(fingerprint, login, passcode);
+  }
+
+  async #runCheck(fingerprint: string, login: string, passcode: string): Promise<LoginVerdict> {
+    const checking = this.#askDirectory(fingerprint, login, passcode);
+    this.#checks.set(fingerprint, checking);
+    const verdict = await checking;
+    this.#checks.delete(fingerprint);
+    return verdict;
+  }
+
   async #askDirectory(fingerprint: string, login: string, passcode: string): Promise<LoginVerdict> {
     const forgettingsBefore = this.#forgettings;
     const verdict = await this.#ask(() => this.#ldap, login, passcode);
@@ -385,12 +407,9 @@ export class ExternalLogins {
     return this.#reservedNames.has(foldName(name)) ? `${name} is the name of a configured user` : null;
   }
 
-  #enter(kind: Kind, identity: ExternalIdentity): Admission {
+  #enter(kind: Kind, identity: ExternalIdentity, session?: DirectorySession): Admission {
     this.#reportMisspelledGroups(identity);
-    const realm = this.#realms[kind];
-    if (kind === 'oidc') return { outcome: 'admitted', access: this.#accessOf(kind, realm, identity) };
-    const user = this.#users.enter(identity);
-    return { outcome: 'admitted', access: this.#accessOf(kind, realm, identity, user) };
+    return { outcome: 'admitted', access: this.#accessOf(kind, this.#realms[kind], identity, session) };
   }
 
   /**
@@ -402,9 +421,10 @@ export class ExternalLogins {
     return this.#accessOf(kind, current, { name, groups, expiresAtMs: Infinity });
   }
 
-  #accessOf(kind: Kind, realm: string | null, identity: ExternalIdentity, user?: DirectoryUser): ExternalAccess {
+  #accessOf(kind: Kind, realm: string | null, identity: ExternalIdentity, session?: DirectorySession): ExternalAccess {
     const findRefusal = (): string | null => {
-      if (user?.isRemoved === true) return `The directory has removed or disabled the user ${identity.name}`;
+      const refusal = session?.refusal ?? null;
+      if (refusal !== null) return refusal;
       if (this.#realms[kind] !== realm) return `The settings of \`${kind}\` have changed: log in again`;
       return this.#findFault(identity) === null
         ? null
@@ -416,7 +436,7 @@ export class ExternalLogins {
     };
     const checkToken = kind === 'oidc' ? checkRenewal : null;
     const parts = { permissions: this.#permissions, clock: this.#clock, findRefusal, checkToken };
-    return new ExternalAccess(identity, { ...parts, source: { kind, realm }, directoryUser: user });
+    return new ExternalAccess(identity, { ...parts, source: { kind, realm }, directorySession: session });
   }
 }
 

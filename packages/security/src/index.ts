@@ -10,9 +10,9 @@ export type {
   RequestKind,
 } from './decide-admission.ts';
 export type { LookupResult } from './directory-users.ts';
-export type { ExternalIdentity } from './external-access.ts';
+export type { ExternalIdentity, LoginRefusal, LoginVerdict } from './external-access.ts';
 export { foldName } from './external-logins.ts';
-export type { LoginRefusal, LoginService, LoginServices, LoginVerdict } from './external-logins.ts';
+export type { LoginService, LoginServices } from './external-logins.ts';
 export { findReleasedLinkUsers, HostPermissions, isRuleOfBroker } from './host-permissions.ts';
 export { encodeFilter, escapeFilterValue } from './ldap-filter.ts';
 export type { BerElement } from './ldap-filter.ts';

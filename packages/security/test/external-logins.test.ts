@@ -6,17 +6,20 @@ import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 
 import type { LookupResult } from '../src/directory-users.ts';
-import type { LoginService, LoginVerdict } from '../src/external-logins.ts';
+import type { ExternalIdentity, LoginVerdict } from '../src/external-access.ts';
+import type { LoginService } from '../src/external-logins.ts';
 import { NodeSecurity } from '../src/node-security.ts';
 import type { LdapSettings, SecuritySettings } from '../src/security-settings.ts';
 
 const ldap = { servers: ['ldap://a'], userBase: 'dc=example', cache: 60_000 } as unknown as LdapSettings;
 const settings: SecuritySettings = { users: [], permissions: null, hosts: null, ldap };
-const ann: LoginVerdict = { name: 'ann', groups: [], expiresAtMs: Infinity };
+const ann: ExternalIdentity = { name: 'ann', groups: [], expiresAtMs: Infinity };
 
 /** A node with a directory whose checks the test answers, and a clock whose timers never run. */
 class Bench {
   nowMs = 0;
+  sessionMs = 1_000_000;
+  lastPasscode = '';
   readonly checks: ((verdict: LoginVerdict) => void)[] = [];
   readonly answers: Admission[] = [];
   found: LookupResult = null;
@@ -26,7 +29,10 @@ class Bench {
     const now = (): number => this.nowMs;
     const clock = { wallMs: now, monotonicMs: now, setTimer: () => ({ cancel() {} }) } as unknown as Clock;
     const service: LoginService = {
-      check: () => new Promise((resolve) => this.checks.push(resolve)),
+      check: (_login, passcode) => {
+        this.lastPasscode = passcode;
+        return new Promise((resolve) => this.checks.push(resolve));
+      },
       lookUp: async () => this.found,
       probe: async () => {},
       failures: new Map(),
@@ -38,7 +44,7 @@ class Bench {
 
   async logIn(login: string, passcode: string, host = 'h'): Promise<void> {
     const from = { remote: { host, port: 1 }, certifiedNames: undefined };
-    const listener = this.security.forListener({ anonymous: false, directorySessionMs: 1_000_000 });
+    const listener = this.security.forListener({ anonymous: false, directorySessionMs: this.sessionMs });
     listener.admit({ login, passcode, host: undefined }, from, (admission) => this.answers.push(admission));
     await nextTurn();
   }
@@ -46,6 +52,24 @@ class Bench {
   async answer(verdict: LoginVerdict): Promise<void> {
     this.checks.shift()!(verdict);
     await nextTurn();
+  }
+
+  /** Logs ann in, and holds the access as a connection does. `verdict` null: the cache answers. */
+  async openSession(verdict: LoginVerdict | null, login = 'ann'): Promise<{ access: Access; release: () => void }> {
+    await this.logIn(login, 'sécret');
+    if (verdict !== null) await this.answer(verdict);
+    return { access: this.lastAccess, release: this.lastAccess.hold!() };
+  }
+
+  /** Runs the next check of the sessions, answers its binds with `verdict`, and returns their number. */
+  async checkSessions(found: LookupResult, verdict: LoginVerdict, afterMs = 60_000): Promise<number> {
+    this.nowMs += afterMs;
+    this.found = found;
+    this.security.external.findAlarms();
+    await nextTurn();
+    let binds = 0;
+    for (; this.checks.length > 0; binds++) await this.answer(verdict);
+    return binds;
   }
 
   get outcomes(): readonly string[] {
@@ -84,6 +108,76 @@ t.test("a session gets its user's new groups after `cache`, and outlasts a direc
   t.same(await stateAfter(59_999, { groups: ['shop'] }), ['ops']);
   t.same(await stateAfter(1, { groups: ['shop'] }), ['shop']);
   t.match(await stateAfter(60_000, 'removed'), /has removed or disabled the user ann/);
+});
+
+const wrong: LoginVerdict = { refusal: 'wrong', endsSessions: true };
+const locked: LoginVerdict = { refusal: 'locked', isLocked: true };
+const outdated = 'The directory no longer accepts the passcode of ann: log in again';
+const versioned = (passwordVersion: string): ExternalIdentity => ({ ...ann, passwordVersion });
+
+t.test('the open sessions with one passcode cost one bind, and end when the directory refuses it', async (t) => {
+  const bench = new Bench();
+  const sessions = [await bench.openSession(ann), await bench.openSession(null), await bench.openSession(ann, 'ANN')];
+  const states = (): unknown[] => sessions.map(({ access }) => access.revoked ?? access.groups);
+  t.equal(await bench.checkSessions({}, { ...ann, groups: ['shop'] }), 1);
+  t.equal(bench.lastPasscode, 'sécret');
+  for (const verdict of ['unavailable', locked, { refusal: 'expired' }] as const)
+    await bench.checkSessions({}, verdict);
+  t.same(states(), [['shop'], ['shop'], ['shop']]);
+  t.equal(await bench.checkSessions({}, wrong), 1);
+  t.same(states(), [outdated, outdated, outdated]);
+  t.equal(await bench.checkSessions({}, wrong), 0);
+});
+
+t.test('the passcode of a session that has closed or expired is not sent again', async (t) => {
+  const bench = new Bench();
+  const { access, release } = await bench.openSession(ann);
+  const releaseStream = access.hold!();
+  release();
+  release();
+  t.equal(await bench.checkSessions({}, ann), 1);
+  releaseStream();
+  t.equal(await bench.checkSessions({}, ann), 0);
+  await bench.openSession(ann);
+  t.equal(await bench.checkSessions({}, ann, bench.sessionMs), 0);
+});
+
+t.test('if the directory shows when a password has changed, only a change causes a bind', async (t) => {
+  const bench = new Bench();
+  const { access } = await bench.openSession(versioned('1'));
+  t.equal(await bench.checkSessions(versioned('1'), wrong), 0);
+  t.equal(await bench.checkSessions(null, wrong), 0);
+  t.equal(await bench.checkSessions(versioned('2'), versioned('2')), 1, 'the same password was set again');
+  t.equal(await bench.checkSessions(versioned('2'), wrong), 0);
+  t.equal(access.revoked, null);
+  await bench.checkSessions(versioned('3'), locked);
+  t.equal(access.revoked, outdated, 'a lock does not hide the change');
+});
+
+t.test('a passcode that the directory may have accepted as the previous one is checked again', async (t) => {
+  const bench = new Bench();
+  const { access } = await bench.openSession({ ...versioned('2'), mayBeOldPassword: true });
+  await bench.checkSessions(versioned('2'), wrong);
+  t.equal(access.revoked, outdated);
+});
+
+t.test('a lock that keeps the node from checking a passcode ends the session after an hour', async (t) => {
+  const bench = new Bench();
+  bench.sessionMs = Infinity;
+  const { access } = await bench.openSession(ann);
+  for (const verdict of [locked, ann, locked]) await bench.checkSessions({}, verdict, 3_600_000);
+  await bench.checkSessions({}, locked, 3_540_000);
+  t.equal(access.revoked, null);
+  await bench.checkSessions({}, locked);
+  t.equal(access.revoked, outdated);
+});
+
+t.test('with `cache: 0`, no passcode is sent twice, and a change that the lookup shows ends the session', async (t) => {
+  const bench = new Bench();
+  bench.security.reload({ ...settings, ldap: { ...ldap, cache: 0 } });
+  const { access } = await bench.openSession(versioned('1'));
+  t.same([await bench.checkSessions({}, wrong), access.revoked], [0, null]);
+  t.same([await bench.checkSessions(versioned('2'), wrong), access.revoked], [0, outdated]);
 });
 
 t.test('guesses are delayed, however the name is spelled, and other users are not', async (t) => {

@@ -82,8 +82,8 @@ export interface AdminClient {
 }
 
 /**
- * The longest session of a user from an LDAP directory. The directory is asked only at the login, so without this limit
- * a user who is removed there could keep a session for ever.
+ * The longest session of a user from an LDAP directory. It limits how long the node keeps the passcode of a user who
+ * does not log out, and ends the sessions that the node cannot check again.
  */
 const directorySessionMs = 12 * 3_600_000;
 

@@ -8,6 +8,7 @@ const sessionsMax = 10_000;
 
 interface LoginSession {
   readonly access: Access;
+  readonly release: (() => void) | undefined;
   usedAtMs: number;
 }
 
@@ -27,7 +28,7 @@ export class LoginSessions {
   open(access: Access): string {
     const token = Buffer.from(this.#random.bytes(32)).toString('base64url');
     if (this.#sessions.size >= sessionsMax) this.#makeRoom();
-    this.#sessions.set(token, { access, usedAtMs: this.#clock.monotonicMs() });
+    this.#sessions.set(token, { access, release: access.hold?.(), usedAtMs: this.#clock.monotonicMs() });
     return token;
   }
 
@@ -46,21 +47,25 @@ export class LoginSessions {
       if (own === undefined) byUser.set(access.user, (own = { oldest: token, count: 0 }));
       if (++own.count > largest.count) largest = own;
     }
-    this.#sessions.delete(largest.oldest);
+    this.close(largest.oldest);
   }
 
   #refresh(token: string): LoginSession | null {
     const session = this.#sessions.get(token);
     if (session === undefined) return null;
-    this.#sessions.delete(token);
     const now = this.#clock.monotonicMs();
-    if (session.access.revoked !== null || now - session.usedAtMs > idleMsMax) return null;
+    if (session.access.revoked !== null || now - session.usedAtMs > idleMsMax) {
+      this.close(token);
+      return null;
+    }
     session.usedAtMs = now;
+    this.#sessions.delete(token);
     this.#sessions.set(token, session);
     return session;
   }
 
   close(token: string): void {
+    this.#sessions.get(token)?.release?.();
     this.#sessions.delete(token);
   }
 }

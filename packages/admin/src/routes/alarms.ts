@@ -59,7 +59,11 @@ export function addEventRoutes(server: TypedServer): void {
         raw.write(`event: ${event}\ndata: ${withVisibleSecrets(access, visibleText(access, event, text))}\n\n`);
         if (raw.writableLength > unreadBytesMax) raw.destroy();
       });
-      raw.on('close', unsubscribe);
+      const release = access.hold?.();
+      raw.on('close', () => {
+        unsubscribe();
+        release?.();
+      });
     },
   );
 }

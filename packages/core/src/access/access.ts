@@ -131,6 +131,11 @@ export interface Access {
   readonly restriction?: RestrictedLimits | null;
   /** Present if the client has logged in with a token. */
   readonly token?: RenewableToken;
+  /**
+   * Reports that a connection, a console session or an event stream keeps this access, until it calls the returned
+   * function. Only for that long does the node check again whether a directory accepts the passcode of the login.
+   */
+  hold?(): () => void;
 }
 
 /** A SEND to this destination renews the token of its connection. The body is the new token. */

@@ -1,6 +1,7 @@
 import { defaultHost, describeUser, inHost, plainName, quoteForError } from '@lockstep/kernel';
 import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from './access.ts';
 
+const releaseNothing = (): void => {};
 const namedHostsMax = 5;
 
 /** A wrapper around the permissions of a client. Each subclass restricts some of them. */
@@ -52,6 +53,10 @@ export abstract class NarrowedAccess implements Access {
 
   requiredHosts(): readonly string[] {
     return this.whole.requiredHosts?.() ?? [];
+  }
+
+  hold(): () => void {
+    return this.whole.hold?.() ?? releaseNothing;
   }
 }
 

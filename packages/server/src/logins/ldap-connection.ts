@@ -57,13 +57,15 @@ export interface LdapEntry {
 }
 
 export const accountLocked = 'the account is locked';
+export const accountDisabled = 'the account is disabled';
+export const accountExpired = 'the account has expired';
 const passwordExpired = 'the password has expired';
 
 /** By the server's message: the codes of Active Directory, and the texts of 389 Directory Server. */
 const accountStates: readonly (readonly [RegExp, string])[] = [
   [/\bdata 775\b|exceed password retry limit/i, accountLocked],
-  [/\bdata 533\b|account inactivated/i, 'the account is disabled'],
-  [/\bdata 701\b/, 'the account has expired'],
+  [/\bdata 533\b|account inactivated/i, accountDisabled],
+  [/\bdata 701\b/, accountExpired],
   [/\bdata 532\b|password expired/i, passwordExpired],
   [/\bdata 773\b/, 'the password must be changed first'],
   [/\bdata 53[01]\b/, 'the account may not log in at this time or from this machine'],

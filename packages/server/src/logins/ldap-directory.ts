@@ -12,10 +12,25 @@ import type {
 } from '@lockstep/security';
 
 import { describeFailure, exchangeWithin } from './exchange.ts';
-import { accountLocked, LdapConnection, LdapError, results, valueOf } from './ldap-connection.ts';
+import {
+  accountDisabled,
+  accountExpired,
+  accountLocked,
+  LdapConnection,
+  LdapError,
+  results,
+  valueOf,
+} from './ldap-connection.ts';
 import type { LdapEntry } from './ldap-connection.ts';
 import { findGroups, primaryGroupAttributes } from './ldap-groups.ts';
-import { claimAttributes, claimOf, isWrongPassword, ServiceAccount, WrongPasswords } from './ldap-lockouts.ts';
+import {
+  claimAttributes,
+  claimOf,
+  isWrongPassword,
+  passwordVersionOf,
+  ServiceAccount,
+  WrongPasswords,
+} from './ldap-lockouts.ts';
 
 /** Results of a user's bind that are about the account and not about the server. */
 const accountResults: ReadonlySet<number> = new Set([
@@ -27,6 +42,9 @@ const accountResults: ReadonlySet<number> = new Set([
   results.insufficientAccessRights,
   results.unwillingToPerform,
 ]);
+
+/** Results of a user's bind with which some servers report that the entry, or its password, does not exist. */
+const missingResults: ReadonlySet<number> = new Set([results.noSuchObject, results.inappropriateAuthentication]);
 
 /** Results of a search that has found too much, or has taken too long. */
 const limitResults: ReadonlySet<number> = new Set([
@@ -47,6 +65,12 @@ const flagsAttribute = 'userAccountControl';
 const disabledFlag = 2;
 const stateAttributes = [...claimAttributes, lockAttribute, flagsAttribute, ...primaryGroupAttributes];
 
+/**
+ * Active Directory accepts the previous password for an hour after a change (`OldPasswordAllowedPeriod`). The rest
+ * allows for a difference between the clocks.
+ */
+const oldPasswordMs = 70 * 60_000;
+
 /** A login at one server. */
 interface Attempt {
   readonly login: string;
@@ -66,15 +90,17 @@ export class LdapDirectory implements LoginService {
   readonly #settings: LdapSettings;
   readonly #lookups: HostLookups;
   readonly #log: Logger;
+  readonly #clock: Pick<Clock, 'wallMs'>;
   /** Null if searches are anonymous, or if users search with their own passwords. */
   readonly #account: ServiceAccount | null;
   readonly #wrongPasswords: WrongPasswords;
 
-  constructor(settings: LdapSettings, lookups: HostLookups, log: Logger, clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(settings: LdapSettings, lookups: HostLookups, log: Logger, clock: Pick<Clock, 'monotonicMs' | 'wallMs'>) {
     const { bindDn, passcode } = settings;
     this.#settings = settings;
     this.#lookups = lookups;
     this.#log = log;
+    this.#clock = clock;
     this.#account = bindDn === undefined || this.#searchesAsUser ? null : new ServiceAccount(bindDn, passcode, clock);
     this.#wrongPasswords = new WrongPasswords(clock);
   }
@@ -106,20 +132,21 @@ export class LdapDirectory implements LoginService {
   }
 
   /**
-   * Finds nothing if users search with their own passwords. A replica may lag, so a user counts as removed only if no
+   * Asks nothing if users search with their own passwords. A replica may lag, so a user counts as removed only if no
    * working server has it.
    */
   async lookUp(name: string): Promise<LookupResult> {
     const account = this.#account;
-    if (this.#searchesAsUser) return null;
+    if (this.#searchesAsUser) return {};
     const ask = async (connection: LdapConnection): Promise<LookupResult> => {
       await account?.bind(connection);
       const entry = await this.#findUser(connection, name);
       if (entry === 'several') return null;
       if (entry === 'none' || isDisabled(entry)) return 'removed';
+      const passwordVersion = passwordVersionOf(entry);
       // Without an account, a login searches for the groups as the user, who may see more than an anonymous search.
-      if (account === null) return 'present';
-      return { groups: await findGroups(connection, this.#settings, entry, name) };
+      if (account === null && this.#settings.groupBase !== undefined) return { passwordVersion };
+      return { passwordVersion, groups: await findGroups(connection, this.#settings, entry, name) };
     };
     let result: LookupResult = null;
     // `probe` reports the servers that fail.
@@ -244,11 +271,10 @@ export class LdapDirectory implements LoginService {
       return this.#refuseAndLog(attempt, 'entry', 'several entries of the directory have the name of one user');
     }
     if (entry === 'none') {
-      return refuse(
-        attempt,
-        'entry',
-        `no entry below ${userBase} has this ${userAttribute} and matches \`userFilter\``,
-      );
+      const detail = `no entry below ${userBase} has this ${userAttribute} and matches \`userFilter\``;
+      const refusal = refuse(attempt, 'entry', detail);
+      // If the node can look users up, `lookUp` decides whether one is removed, because it asks all servers.
+      return this.#searchesAsUser ? endingSessions(refusal) : refusal;
     }
     pass(attempt, 'entry', entry.dn);
     return entry;
@@ -266,17 +292,24 @@ export class LdapDirectory implements LoginService {
     const wrong = `the directory does not accept it for ${entry.dn}`;
     // An empty name is refused here, because a bind without a name is anonymous and would succeed.
     if (entry.dn === '' || (trace === undefined && this.#wrongPasswords.has(claim))) {
-      return refuse(attempt, 'password', wrong);
+      return endingSessions(refuse(attempt, 'password', wrong));
     }
     try {
       await connection.bind('the bind of a user', entry.dn, passcode);
     } catch (error) {
       if (!(error instanceof LdapError) || !accountResults.has(error.result)) throw error;
       const state = error.accountState ?? (valueOf(entry, lockAttribute) === undefined ? null : accountLocked);
-      if (state !== null) return this.#refuseAndLog(attempt, 'password', state);
-      if (!isWrongPassword(error)) return refuse(attempt, 'password', describeFailure(error));
+      if (state !== null) {
+        const refusal = this.#refuseAndLog(attempt, 'password', state);
+        if (state === accountLocked) return { ...refusal, isLocked: true };
+        return state === accountDisabled || state === accountExpired ? endingSessions(refusal) : refusal;
+      }
+      if (!isWrongPassword(error)) {
+        const refusal = refuse(attempt, 'password', describeFailure(error));
+        return missingResults.has(error.result) ? endingSessions(refusal) : refusal;
+      }
       this.#wrongPasswords.add(claim);
-      return refuse(attempt, 'password', wrong);
+      return endingSessions(refuse(attempt, 'password', wrong));
     }
     this.#wrongPasswords.delete(claim);
     pass(attempt, 'password', `correct for ${entry.dn}`);
@@ -297,7 +330,8 @@ export class LdapDirectory implements LoginService {
     const groups = await findGroups(connection, this.#settings, entry, name);
     const none = groupBase === undefined ? 'none, because `groupBase` is not set' : `none below ${groupBase}`;
     pass(attempt, 'groups', groups.join(', ') || none);
-    return { name, groups, expiresAtMs: Infinity };
+    const mayBeOldPassword = this.#clock.wallMs() - passwordSetAtMs(entry) < oldPasswordMs;
+    return { name, groups, expiresAtMs: Infinity, passwordVersion: passwordVersionOf(entry), mayBeOldPassword };
   }
 
   /**
@@ -312,6 +346,15 @@ export class LdapDirectory implements LoginService {
 function isDisabled(entry: LdapEntry): boolean {
   const flags = Number(String(valueOf(entry, flagsAttribute) ?? 0));
   return (flags & disabledFlag) !== 0 || String(valueOf(entry, lockAttribute)) === permanentLock;
+}
+
+/** Reads Active Directory's `pwdLastSet`, which counts 100 ns since 1601. Without it, the result is that year. */
+function passwordSetAtMs(entry: LdapEntry): number {
+  return Date.UTC(1601, 0) + Number(String(valueOf(entry, 'pwdLastSet') ?? 0)) / 10_000;
+}
+
+function endingSessions(refusal: LoginRefusal): LoginRefusal {
+  return { ...refusal, endsSessions: true };
 }
 
 function pass({ trace }: Attempt, step: string, detail: string): void {

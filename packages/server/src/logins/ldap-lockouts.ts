@@ -139,8 +139,13 @@ const versionAttributes = ['pwdLastSet', 'pwdChangedTime', 'krbLastPwdChange'];
 /** The attributes of a user's entry that `claimOf` reads. */
 export const claimAttributes: readonly string[] = [...versionAttributes, 'pwdFailureTime', 'modifyTimestamp'];
 
+/** See `PasswordClaim.version`. */
+export function passwordVersionOf(entry: LdapEntry): string {
+  return versionAttributes.map((name) => valueOf(entry, name) ?? '').join('');
+}
+
 export function claimOf(account: string, passcode: string, entry: LdapEntry): PasswordClaim {
-  const version = versionAttributes.map((name) => valueOf(entry, name) ?? '').join('');
+  const version = passwordVersionOf(entry);
   const hasPolicy = version !== '' || valueOf(entry, 'pwdFailureTime') !== undefined;
   const modified = hasPolicy ? undefined : valueOf(entry, 'modifyTimestamp');
   return { account, passcode, version, modified: modified?.toString() ?? null };

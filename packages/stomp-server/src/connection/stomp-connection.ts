@@ -52,6 +52,8 @@ export class StompConnection implements SessionEndpoint {
   readonly #reading: ReadingWatch;
   /** `finishing`: the session waits for replies or output before its last frame, which is written in `lingering`. */
   #state: 'serving' | 'finishing' | 'lingering' | 'closed' = 'serving';
+  /** The result of `Access.hold`. */
+  #releaseAccess: (() => void) | undefined;
   /** Null until the client is connected, and if the client uses no heart-beats. */
   #heartBeats: HeartBeats | null = null;
   /** Null until another connection requests the client-id. */
@@ -341,6 +343,7 @@ export class StompConnection implements SessionEndpoint {
     this.#admission.cancelTimers();
     this.#parser.version = this.#writer.version;
     this.#session.context.access.token?.watch(() => this.recheckAccess());
+    this.#releaseAccess = this.#session.context.access.hold?.();
     if (heartBeat.sendMs === 0 && heartBeat.receiveMs === 0) return;
     const timers = this.#options.heartBeatTimers ?? this.#options.clock;
     this.#heartBeats = new HeartBeats(heartBeat, timers, {
@@ -533,6 +536,7 @@ export class StompConnection implements SessionEndpoint {
     this.#lingering.cancel();
     this.#admission.cancelTimers();
     this.#session.context.access.token?.watch(null);
+    this.#releaseAccess?.();
     this.#frameQueue.close();
   }
 
