@@ -8,6 +8,7 @@ import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf, linkTo } from './bridged-broker.ts';
 import { LinkedLockstep, numbered, sendBodies } from './bridged-network.ts';
 import { client, count, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
+import { testLostAcksWith } from './lost-acks-with.ts';
 import { Network } from './network.ts';
 import { testOperationsWith } from './operations-with.ts';
 
@@ -35,6 +36,7 @@ t.test('dead letters of ActiveMQ keep their original destination, and `retry` re
 });
 
 testLinksWith(remote);
+testLostAcksWith(remote);
 testOperationsWith(remote, own);
 
 t.test('messages go to ActiveMQ only while it has consumers for them', async (t) => {

@@ -29,6 +29,7 @@ export {
   replyToOf,
   sendRelayedMessage,
 } from './session/links/relayed-message.ts';
+export { fetchedDuplicateKey } from './session/send/duplicate-id.ts';
 export type { RelayedMessage, RelayOptions } from './session/links/relayed-message.ts';
 export { storedTimeToLiveOf } from './session/send/attributes.ts';
 export { schedulesDeletedBy } from './session/schedules/schedule-command.ts';

@@ -116,6 +116,11 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly to: readonly ForwardingTarget[];
   /** Absent or null: the message is not a dead letter, or `deadLetter` alone tells where it comes from. */
   readonly home?: DeadLetterHome | null;
+  /**
+   * Only from a bridge, whose remote broker delivers a message again if its ACK was lost: identifies the message among
+   * those of its link and destination. No consumer and no further broker gets it.
+   */
+  readonly fetchedId?: string | undefined;
 }
 
 export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: number): MessageAttributes | null {

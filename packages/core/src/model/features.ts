@@ -31,6 +31,8 @@ export const featureLevels = {
   removalLists: 11,
   /** The log can move the expiry of stored messages to an earlier time. */
   shortenedExpiries: 11,
+  /** The log has the ids of the messages that links fetch from an ActiveMQ. */
+  fetchedIds: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -150,6 +150,37 @@ t.test('a transferred message is accepted once and in order, and a refused one i
   bench.check(t);
 });
 
+t.test('a fetched message is stored once for each destination, and a refused one leaves its id unused', async (t) => {
+  const bench = new LinkedBench();
+  bench.enter({ type: 'beginReceived', series: receivedSeries });
+  bench.do(subscribe('c', 1, '/topic/t'));
+  const fetched = { fetchedId: 'x' };
+  bench.takeOver(1, fetched, 'destination');
+  bench.takeOver(2, fetched);
+  bench.takeOver(3, { ...fetched, redelivered: true });
+  bench.takeOver(4, { fetchedId: 'y', redelivered: true });
+  bench.takeOver(5, { ...fetched, destination: '/queue/r' });
+  bench.takeOver(6, { ...fetched, destination: '/queue@shop/q' });
+  t.same([bench.depth('/queue/q'), bench.depth('/queue/r'), bench.depth('/queue@shop/q')], [2, 1, 1]);
+  const topic = { ...fetched, destination: '/topic/t', origin: 'b/3' };
+  t.same(bench.takeOver(7, { ...topic, to: [['a', 1]] }), ['c/1 m7']);
+  t.same(bench.takeOver(8, { ...topic, to: [['a', 2]] }), []);
+  bench.check(t);
+});
+
+t.test('the ids of fetched messages are bounded, and displace no id of a producer', async (t) => {
+  const bench = new LinkedBench({ duplicateIdsMax: 3 });
+  bench.enter({ type: 'beginReceived', series: receivedSeries });
+  const { duplicateIds } = bench.broker.replica.state;
+  const sent = { destination: '/queue/q', id: '1', timestampMs: bench.now };
+  duplicateIds.admit(sent);
+  for (let number = 1; number <= 10; number++) bench.takeOver(number, { fetchedId: String(number) });
+  t.equal(bench.depth('/queue/q'), 10);
+  t.ok(duplicateIds.isDuplicate(sent));
+  t.same([duplicateIds.length, duplicateIds.displaced.byHost.size, duplicateIds.listFull(bench.now)], [4, 0, []]);
+  bench.check(t);
+});
+
 t.test('a topic message is stored for each broker with demand until that broker has it', async (t) => {
   const bench = new LinkedBench();
   bench.do(subscribe('c', 1, '/topic/t'));

@@ -64,7 +64,7 @@ export interface BridgeOptions<M> {
 }
 
 /** The parts of a message that a bridge reads and writes. */
-export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;
+export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to' | 'fetchedId'>;
 
 /** A message that the remote broker has delivered to one of the bridge's subscriptions. */
 export interface RemoteDelivery<M> {
@@ -78,8 +78,11 @@ export interface RemoteDelivery<M> {
    * `message-id` can set to anything.
    */
   readonly contentDigest: string;
-  /** A digest of the headers, for the same purpose. */
-  readonly headerDigest: string;
+  /**
+   * A hash of the id, the time, the headers and the body, which is equal for each delivery of a message. No sender can
+   * make up another message with the same one.
+   */
+  readonly digest: string;
   /**
    * The remote broker has delivered the message before and counts its deliveries, so it may drop the message at some
    * count.

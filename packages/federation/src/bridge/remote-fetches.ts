@@ -31,6 +31,8 @@ const reportedMs = 60_000;
 const overlapMs = 1000;
 /** ActiveMQ's error for a second connection with the same `client-id`. */
 const nameInUse = /already connected/;
+/** The form of ActiveMQ's own message ids. Any other id is the sender's choice, and equal messages may share it. */
+const uniqueId = /^ID:.+(?::-?\d+){3}$/;
 
 type FetchMessage<M> = Extract<
   LinkMessage<M>,
@@ -360,7 +362,10 @@ export class RemoteFetches<M extends BridgedMessage> {
    * if there is none. In `creditKey`, null means that the queue needs no credit, and undefined that it has none left.
    */
   #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
-    const { message } = delivery;
+    // `memory.stored` lacks what an earlier master has stored, and what was stored as the link went down. The log
+    // recognizes these messages by their `fetchedId`.
+    const hasId = this.#mayComeAgain(delivery) && uniqueId.test(delivery.id);
+    const message = hasId ? { ...delivery.message, fetchedId: delivery.digest } : delivery.message;
     const { destination } = message;
     if (isTopicDemand(destination)) {
       // If the topic's subscribers have left while the message waited in the bridge, the message is addressed to this
@@ -385,6 +390,15 @@ export class RemoteFetches<M extends BridgedMessage> {
     return true;
   }
 
+  /**
+   * Whether the message is delivered again with the same id if its ACK is lost. Other products than ActiveMQ may give a
+   * later message that id. An ordinary subscription to a topic gets nothing again.
+   */
+  #mayComeAgain({ message, subscription }: RemoteDelivery<M>): boolean {
+    if (this.#options.product !== 'activemq') return false;
+    return !isTopicDemand(message.destination) || this.#durable.has(subscription);
+  }
+
   /** A reply travels like a topic's message, addressed to the broker that its destination names. */
   #transferReply(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
     const { peer, broker } = this.#options;
@@ -395,7 +409,7 @@ export class RemoteFetches<M extends BridgedMessage> {
 
   /** Handles the link's answers to fetched messages. `refusal` null: the message is stored. */
   #handleOutcomes(outcomes: readonly TransferOutcome<M>[], nowMs: number, out: BridgeAction<M>[]): void {
-    const { memory, product, store } = this.#options;
+    const { memory, store } = this.#options;
     for (const outcome of outcomes) {
       const { delivery, refusal } = outcome;
       const { destination } = delivery.message;
@@ -406,18 +420,15 @@ export class RemoteFetches<M extends BridgedMessage> {
       }
       const subscriptions = this.#subscriptionsOf(delivery.subscription);
       if (refusal === null) memory.drained.countStored(destination, nowMs);
-      // Only ActiveMQ's messages are remembered, to detect redeliveries: other products may give a later message the
-      // same id. An ordinary subscription to a topic gets nothing again.
-      const mayReturn = !isTopicDemand(destination) || subscriptions === this.#durable;
-      if (refusal === null && product === 'activemq' && mayReturn) memory.stored.add(idOf(delivery));
+      if (refusal === null && this.#mayComeAgain(delivery)) memory.stored.add(idOf(delivery));
       subscriptions.handleReply(outcome, nowMs, out);
     }
   }
 }
 
 /** Includes the destination, because the remote broker gives the same id to copies of one message in several queues. */
-function idOf({ id, contentDigest, headerDigest, message }: RemoteDelivery<BridgedMessage>): string {
-  return `${message.destination} ${id} ${contentDigest} ${headerDigest}`;
+function idOf({ id, digest, message }: RemoteDelivery<BridgedMessage>): string {
+  return `${message.destination} ${id} ${digest}`;
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { ForwardedMessage } from '@lockstep/core';
 import t from 'tap';
 
 import type { BridgeAction } from '../../src/index.ts';
@@ -161,7 +162,7 @@ t.test('a message of a topic pattern with an unknown destination is dropped, and
       ack: 'm',
       id: 'm',
       contentDigest: '',
-      headerDigest: '',
+      digest: '',
       isCounted: false,
       message,
       bytes: 1,
@@ -174,5 +175,27 @@ t.test('a message of a topic pattern with an unknown destination is dropped, and
   t.same([actionsFor('Paris'), bench.obstacles], [[], ['unknown-destination /topic/trips.>.late']]);
   bench.wait(60_000);
   t.same(bench.obstacles, []);
+  t.end();
+});
+
+t.test('only a message whose id ActiveMQ has assigned gets a `fetchedId`', (t) => {
+  const fetchedIds = (product: 'activemq' | 'rabbitmq', id: string): readonly unknown[] => {
+    const bench = new BridgeBench({ product, listed: [], drains: ['/queue/q'] });
+    bench.connect();
+    bench.runUntilIdle();
+    const digests = { contentDigest: '', digest: 'hash' };
+    const message = mail('m', '/queue/q');
+    const delivery = { subscription: 'fetch-1', ack: 'm', id, ...digests, isCounted: false, message, bytes: 1 };
+    const actions: BridgeAction<Mail & Pick<ForwardedMessage, 'fetchedId'>>[] = [];
+    bench.bridge!.handleRemoteEvent({ type: 'message', delivery }, bench.near.nowMs, actions);
+    bench.bridge!.flush(bench.near.nowMs, actions);
+    return actions.flatMap((action) =>
+      action.type === 'toLink' && action.message.type === 'handOver' ? [action.message.message.fetchedId] : [],
+    );
+  };
+  const id = 'ID:mq-46861-1799415919489-6:11:-1:1:2';
+  t.strictSame(fetchedIds('activemq', id), ['hash']);
+  t.strictSame(fetchedIds('activemq', 'order'), [undefined], 'a JMS property has replaced the id');
+  t.strictSame(fetchedIds('rabbitmq', id), [undefined]);
   t.end();
 });

@@ -214,7 +214,7 @@ export class RemoteBroker {
       ack: id,
       id,
       contentDigest: '',
-      headerDigest: '',
+      digest: '',
       isCounted,
       message,
       bytes: sizeOf(message),

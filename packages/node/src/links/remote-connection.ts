@@ -7,7 +7,7 @@ import { isDeletedTemporaryError, isTemporary } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
-import { readRelayedMessage, replyToOf, sendRelayedMessage } from '@lockstep/stomp-server';
+import { fetchedDuplicateKey, readRelayedMessage, replyToOf, sendRelayedMessage } from '@lockstep/stomp-server';
 import { StompError } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
@@ -270,13 +270,13 @@ export class RemoteConnection {
       origin: '',
       to: [],
     };
-    // The digests tell apart messages to which a JMS property has given the same id. They stay empty for RabbitMQ.
+    // The digests tell apart messages to which a JMS property has given the same id. Only ActiveMQ needs them.
     const delivery = {
       subscription,
       ack: frame.header('ack') ?? id,
       id,
       contentDigest: rabbit === null ? `${frame.header('timestamp') ?? ''} ${crc32(frame.body)}` : '',
-      headerDigest: rabbit === null ? digestOf(message.headerBlock) : '',
+      digest: replies === null ? '' : fetchedDuplicateKey(frame, message.headerBlock),
       // The remote broker counts this message's deliveries, and may drop it after too many. RabbitMQ's quorum queues
       // set this header.
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
@@ -369,14 +369,6 @@ export class RemoteConnection {
     this.#client?.destroy();
     this.#report({ type: 'closed', connection: this.#id, reason, fault });
   }
-}
-
-/**
- * Returns a digest that is equal for each delivery of a message. The lines are sorted, because ActiveMQ may change the
- * order of the headers when it adds `redelivered`.
- */
-function digestOf(headerBlock: Uint8Array): string {
-  return String(crc32(Buffer.from(headerBlock).toString('latin1').split('\n').sort().join('\n')));
 }
 
 /** Time after which a connection is closed even if the remote broker has not closed it. */

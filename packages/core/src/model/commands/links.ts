@@ -348,6 +348,7 @@ export function receiveMessageCommand(
   // A spread of `command` would take longer than everything else (bench `link-figures`).
   writeReceivedMessageHead(head, { series, number, settled, refusal, arrivedMs, path, origin, to });
   if (withHistory) writeHistory(head, message);
+  if (refusal === null && message.fetchedId !== undefined) head.text(message.fetchedId);
   const out = takeOver;
   out.clear();
   out.byte(commandVersion);

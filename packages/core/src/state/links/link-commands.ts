@@ -163,12 +163,14 @@ export class LinkCommands {
    *
    * 1. The number is not the next one of an open series (`take`): the entry has no effect.
    * 2. The entry has a refusal: only the number and the refusal are recorded.
-   * 3. The message is a queue's: it is stored.
-   * 4. The message is a topic's or a reply: it is stored here if it is new, and relayed to the other brokers it names.
+   * 3. Another product has delivered the message before (`fetchedId`): only the number is recorded, so that the bridge
+   *    acknowledges the message.
+   * 4. The message is a queue's: it is stored.
+   * 5. The message is a topic's or a reply: it is stored here if it is new, and relayed to the other brokers it names.
    */
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
-    // Skips the length of the head.
-    input.number();
+    const headBytes = input.number();
+    const headEnd = input.at + headBytes;
     const routing = readReceivedMessageHead(input);
     // `settled`: the sender has processed the answers up to this number, so their refusals can be forgotten.
     const { series, number, settled, refusal } = routing;
@@ -180,11 +182,18 @@ export class LinkCommands {
     if (followsLoss) this.#lastTaken.set(received, position);
     if (refusal !== null) return false;
     const history = type === commandType.takeOverWithHistory ? readDeliveryHistory(input) : null;
+    const fetchedId = input.at < headEnd ? input.text() : null;
     // Skips the type byte of the `enqueue` command that contains the message.
     input.skip(1);
     const part = read();
-    this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
     const { destination } = part;
+    if (fetchedId !== null) {
+      // A topic's route lists its queues, which may differ between two deliveries.
+      const sentTo = isTopic(destination) ? readRouteTopic(destination) : destination;
+      const id = `${series.broker}\n${sentTo}\n${fetchedId}`;
+      if (!this.#state.duplicateIds.admitFetched(id, routing.arrivedMs)) return false;
+    }
+    this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
     // A queue's message is addressed to no broker.
     if (routing.to.length === 0) {
       this.#store(part, splitComposite(destination), null, history);

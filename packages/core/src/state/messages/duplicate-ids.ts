@@ -1,4 +1,4 @@
-import { ByteReader, compareNames, decodeText, encodeText, hostOf } from '@lockstep/kernel';
+import { ByteReader, compareNames, decodeText, encodeText, everyHost, hostOf, inHost } from '@lockstep/kernel';
 
 import type { ByteRange } from '../../model/commands/attributes.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
@@ -53,6 +53,15 @@ const rateSpanMsMin = 10;
  * timestamps are earlier than the master's time.
  */
 const agedFactor = 1.1;
+
+/**
+ * The ids of the messages that links fetch from other products count under a host that cannot exist, so that they
+ * displace no producer's id. They are not kept as hashes, and so slow no producer either.
+ */
+const fetchedHost = everyHost;
+const fetchedDestination = inHost(fetchedHost, '/link/fetched');
+/** A hundred times the usual number of unacknowledged messages of a link's subscription. */
+const fetchedIdsMax = 100_000;
 
 const noBytes = new Uint8Array(0);
 /** The master looks up the id of each topic message. `encodeText` would allocate a buffer each time. */
@@ -114,7 +123,7 @@ export class DuplicateIds {
     const { idsMax, ageMs } = this.#limits;
     const full: FullIdHistory[] = [];
     for (const [host, ids] of this.#byHost) {
-      if (idsMax === 0 || ids.length < idsMax) continue;
+      if (idsMax === 0 || ids.length < idsMax || host === fetchedHost) continue;
       const windowMs = Math.max(this.displaced.keptMsFor(ageMs), nowMs - ids.oldestTimestampMs);
       const spanMs = Math.max(rateSpanMsMin, ids.timestampAt(ids.length - 1) - ids.oldestTimestampMs);
       if (windowMs < ageMs) full.push({ host, windowMs, idsPerSecond: (ids.length * 1000) / spanMs });
@@ -133,6 +142,11 @@ export class DuplicateIds {
     return this.admitBytes(destination, bytes, { from: 0, length: bytes.length }, timestampMs);
   }
 
+  /** Like `admit`, for a message that a link has fetched from another product. `id` is unique among all links. */
+  admitFetched(id: string, arrivedMs: number): boolean {
+    return this.admit({ destination: fetchedDestination, id, timestampMs: arrivedMs });
+  }
+
   /** Like `admit`, for an id in UTF-8. The bytes are not kept. */
   admitBytes(destination: string, bytes: Uint8Array, id: ByteRange, timestampMs: number): boolean {
     const { idsMax } = this.#limits;
@@ -142,6 +156,7 @@ export class DuplicateIds {
     const isNew = !this.#isRecent(this.#lastUseOfKey(ids, timestampMs), timestampMs);
     if (isNew) this.#add(ids, timestampMs);
     this.#key.bytes = noBytes;
+    if (isNew && this.#host === fetchedHost) this.#keepAtMost(ids, Math.min(idsMax, fetchedIdsMax));
     while (isNew && ids.length > idsMax) {
       this.displaced.keepOldest(this.#host, ids, timestampMs, this.#limits.ageMs);
       this.#keepAtMost(ids, ids.length - 1);

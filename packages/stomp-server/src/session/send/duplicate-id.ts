@@ -103,6 +103,23 @@ export function privateDuplicateKey(key: string, user: string | null, body: Uint
   return `${key}${SEPARATOR}${SEPARATOR}${owner}`;
 }
 
+/**
+ * The headers that tell ActiveMQ's messages apart, and that a link does not store as they are. A message keeps its id
+ * when an operator moves or retries it there, but gets another `original-destination`.
+ */
+const FETCHED_NAMES = ['message-id', 'timestamp', 'expires', 'original-destination', 'lockstep-path'];
+
+/**
+ * Returns a key for a MESSAGE from ActiveMQ, which is equal for each delivery. A JMS property can imitate any header,
+ * so the key is a hash that includes the body. `headerBlock`: the headers that the link stores. Their lines are sorted,
+ * because ActiveMQ may change their order when it adds `redelivered`.
+ */
+export function fetchedDuplicateKey(frame: Pick<Frame, 'body' | 'header'>, headerBlock: Uint8Array): string {
+  const lines = Buffer.from(headerBlock).toString('latin1').split('\n').sort();
+  const headers = JSON.stringify([FETCHED_NAMES.map((name) => frame.header(name)), lines]);
+  return createHash('sha256').update(headers).update(frame.body).digest().toString('base64', 0, 18);
+}
+
 /** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */
 export function shownDuplicateId(message: Message, version: StompVersion): string {
   const key = message.attributes?.duplicateId ?? '';

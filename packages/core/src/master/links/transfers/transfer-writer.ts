@@ -118,7 +118,9 @@ export class TransferWriter {
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
-    const message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
+    let message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
+    if (message.fetchedId !== undefined && !hasFeature(options, 'fetchedIds'))
+      message = { ...message, fetchedId: undefined };
     let transfer = message === received.message ? received : { ...received, message };
     const { destination, home } = message;
 
