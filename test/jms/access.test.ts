@@ -28,6 +28,7 @@ async function configure(readersOfOrders: readonly string[]): Promise<void> {
   const permissions = [
     { match: '/queue/orders', read: readersOfOrders, write: ['shop', 'warehouse'] },
     { match: '/queue/other', read: ['stranger'], write: ['stranger'] },
+    { match: '/topic/news', read: ['*'], write: ['shop'] },
     { match: '>', admin: ['ops'] },
   ];
   const ports = { listeners: [{ openwires: `127.0.0.1:${port}` }], admin: { listen: `127.0.0.1:${node.adminPort}` } };
@@ -65,6 +66,23 @@ for (const version of isShortRun ? (['5.19'] as const) : clientVersions) {
       await until('the stranger to hear of its own destination', async () => !(await connection.isDeleted(later)));
       t.ok(await connection.isDeleted(temporary), 'the stranger has not heard of the earlier one');
       await warehouse.client.close();
+    });
+
+    await t.test("a user does not get the messages of another user's durable subscription", async (t) => {
+      const shop = await logIn('shop');
+      const receiveAs = async (user: string, sent: string): Promise<string | null> => {
+        const wishes = { login: [user, 'test'], clientId: `desk-${version}` } as const;
+        const client = await JmsClient.connect(java, `ssl://127.0.0.1:${port}`, wishes);
+        const subscriber = await (await client.session()).durable('topic://news', 'main');
+        await shop.send('topic://news', sent);
+        const text = await nextText(subscriber);
+        await client.close();
+        return text;
+      };
+      t.equal(await receiveAs('warehouse', 'first'), 'first');
+      await shop.send('topic://news', 'stored');
+      t.equal(await receiveAs('stranger', 'second'), 'second');
+      t.equal(await receiveAs('warehouse', 'third'), 'stored');
     });
 
     await t.test('a pooled connection logs out, and in again as another user', async (t) => {

@@ -30,6 +30,7 @@ export type {
   Collector,
   Declaration,
   DeclaringScope,
+  DurableClaim,
   QueueDeclaration,
   StreamLimits,
 } from './model/declarations.ts';

@@ -5,7 +5,7 @@ import { ApplyError } from './model/commands/apply-error.ts';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { unusedOffsetAt } from './model/commands/streams.ts';
-import type { Binding, Collector, Declaration } from './model/declarations.ts';
+import type { Binding, Collector, Declaration, DurableClaim } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { Succession } from './model/recovery.ts';
 import type { SeriesId } from './links/series-id.ts';
@@ -316,6 +316,11 @@ export class Replica {
    */
   durableOwnerOf(queue: string): string | null {
     return this.#state.declarations.ownersOf(queue)[0]?.login ?? null;
+  }
+
+  /** The claims to the durable subscription of that queue, the owner's first. */
+  durableClaimsOf(queue: string): readonly DurableClaim[] {
+    return this.#state.declarations.ownersOf(queue).map(({ login, groups }) => ({ login, ...(groups && { groups }) }));
   }
 
   /**

@@ -80,6 +80,52 @@ t.test('a durable subscription without an owner belongs to the next user with a 
   );
 });
 
+function claiming(of: string, owner: string, ownerGroups: readonly string[], isSuccessor: boolean): UnsentRequest {
+  const request = subscribe(of, 1, '/topic/t') as Extract<UnsentRequest, { type: 'subscribe' }>;
+  return { ...request, options: { ...options, owner, ownerGroups, isSuccessor } };
+}
+
+function visit(bench: Bench, of: string, owner: string, groups: readonly string[], isSuccessor = true): void {
+  bench.do(claiming(of, owner, groups, isSuccessor));
+  bench.do(end(of, 'clean'));
+}
+
+t.test('claims have the latest groups of the owner and its successors, and keep their order', async (t) => {
+  const bench = new Bench();
+  visit(bench, 'a', 'ann', ['shop'], false);
+  visit(bench, 'b', 'root', ['ops'], false);
+  visit(bench, 'c', 'bob', ['web', 'shop']);
+  visit(bench, 'd', 'ann', []);
+  const claims = [
+    { login: 'ann', groups: [] },
+    { login: 'bob', groups: ['shop', 'web'] },
+  ];
+  t.strictSame(bench.broker.replica.durableClaimsOf(queue), claims);
+  const restore = bench.broker.restore(() => {});
+  for (const chunk of [...bench.broker.replica.snapshot()]) restore.write(chunk);
+  restore.finish([]);
+  t.strictSame(bench.broker.replica.durableClaimsOf(queue), claims);
+});
+
+t.test('the claims to a durable subscription are limited, and end with it', async (t) => {
+  const bench = new Bench();
+  for (let i = 0; i < 20; i++) visit(bench, `c${i}`, `user${i}`, ['shop']);
+  t.equal(bench.broker.replica.durableClaimsOf(queue).length, 16);
+  bench.do(endDurable('last'));
+  t.same(bench.broker.replica.durableClaimsOf(queue), []);
+});
+
+t.test('below feature level 11, only the login of the owner is stored', async (t) => {
+  let level = 10;
+  const bench = new Bench({ featureLevel: () => level });
+  visit(bench, 'a', 'ann', ['shop']);
+  visit(bench, 'b', 'bob', ['shop']);
+  t.strictSame(bench.broker.replica.durableClaimsOf(queue), [{ login: 'ann' }]);
+  level = 11;
+  visit(bench, 'c', 'ann', ['shop']);
+  t.strictSame(bench.broker.replica.durableClaimsOf(queue), [{ login: 'ann', groups: ['shop'] }]);
+});
+
 t.test('an owner is deleted unless a durable subscription uses it', async (t) => {
   const bench = new Bench(everywhere({ deleteIdle: 10_000 }));
   const out = new ByteWriter(0);

@@ -34,6 +34,8 @@ export interface AccessBasis {
   /** Null if every user may do everything. */
   readonly rules: PermissionRules | null;
   readonly catalog: DestinationCatalog;
+  /** The configured users, by name. Absent: there are none. */
+  readonly users?: ReadonlyMap<string, Pick<Grantee, 'groups'>>;
 }
 
 const everybody = ['*'];
@@ -47,7 +49,7 @@ export function decideHostAccess(
   requester: Requester,
   action: Action,
   destination: string | null,
-  { hosts, catalog }: { readonly hosts: HostPermissions; readonly catalog: DestinationCatalog },
+  { hosts, catalog, users }: Required<Omit<AccessBasis, 'rules'>> & { readonly hosts: HostPermissions },
 ): Denial | null {
   const isRestricted = hosts.restrictionOf(requester) !== null;
   if (isRestricted && !isOpenToRestricted(action, destination && plainName(destination), requester.temporaryOwner))
@@ -62,11 +64,12 @@ export function decideHostAccess(
     const unread = [allQueues, allTopics].find((all) => rules?.grants(requester, 'read', all) === false);
     if (unread !== undefined) return { permission: 'read', destination: unread };
   }
-  if (host === defaultHost) return decideAccess(requester, action, destination, { rules, catalog });
+  if (host === defaultHost) return decideAccess(requester, action, destination, { rules, catalog, users });
   if (!hosts.admits(requester, host)) return { permission: action === 'write' ? 'write' : 'read', destination };
   return decideAccess(requester, action, plainName(destination), {
     rules,
     catalog: catalogOfHost(catalog, host),
+    users,
   });
 }
 
@@ -75,6 +78,7 @@ function catalogOfHost(all: DestinationCatalog, host: string): DestinationCatalo
     exists: (queue) => all.exists(inHost(host, queue)),
     topicOf: (queue) => plainName(all.topicOf(inHost(host, queue)) ?? '') || null,
     ownerOf: (queue) => all.ownerOf(inHost(host, queue)),
+    privateClaimsOf: (queue) => all.privateClaimsOf?.(inHost(host, queue)) ?? [],
     exclusiveTo: (queue) => all.exclusiveTo(inHost(host, queue)),
     isStream: (queue) => all.isStream?.(inHost(host, queue)) === true,
     isSubscribedByName: (queue) => all.isSubscribedByName?.(inHost(host, queue)) === true,
@@ -99,7 +103,7 @@ export function decideAccess(
   if (action === 'borrowName')
     return basis.catalog.isSubscribedByName?.(destination) ? decideAccess(requester, 'read', destination, basis) : null;
   const members = splitDestination(destination);
-  const denial = gravestOf(members.map((one) => new Decision(requester, rules, basis.catalog, one).about(action)));
+  const denial = gravestOf(members.map((one) => new Decision(requester, rules, basis, one).about(action)));
   return denial && addUserLevel(denial, requester, rules);
 }
 
@@ -135,13 +139,15 @@ class Decision {
   readonly #who: Requester;
   readonly #rules: PermissionRules;
   readonly #catalog: DestinationCatalog;
+  readonly #users: AccessBasis['users'];
   readonly #name: string;
   readonly #description: DestinationDescription;
 
-  constructor(who: Requester, rules: PermissionRules, catalog: DestinationCatalog, name: string) {
+  constructor(who: Requester, rules: PermissionRules, { catalog, users }: AccessBasis, name: string) {
     this.#who = who;
     this.#rules = rules;
     this.#catalog = catalog;
+    this.#users = users;
     this.#name = name;
     this.#description = describeDestination(name, catalog);
   }
@@ -160,7 +166,12 @@ class Decision {
       case 'readSource':
         return this.#needs('read', sources);
       case 'share':
-        return this.#findOtherOwner() ?? this.#needs('read', origins);
+        return this.#findOtherOwner() ?? this.#needs('read', origins) ?? this.#aboutPrivate();
+      case 'succeed': {
+        // An administrator who looks into a subscription must not shut out the successor who comes later.
+        const standing = this.#findStanding();
+        return standing === 'successor' || (standing === 'unknown' && !this.#isLetIn) ? null : this.#ownedByOther();
+      }
       case 'write':
       case 'moveTo':
         return this.#needs(action, address && !this.#rules.hasQualifiedEntry(who, name) ? [name, address] : [name]);
@@ -244,6 +255,31 @@ class Decision {
       return { permission: 'read', destination: name };
     const belongsToUser = (this.#catalog.ownerOf(name) ?? '') !== '' && !isSharedSubscription(name);
     return user === null && belongsToUser ? this.#ownedByOther() : null;
+  }
+
+  /** Refuses a consumer who would take the messages of another user's private durable subscription. */
+  #aboutPrivate(): Denial | null {
+    return this.#findStanding() !== 'stranger' || this.#isLetIn ? null : this.#ownedByOther();
+  }
+
+  /** Whether the entries let the user consume the durable subscription, whoever owns it. */
+  get #isLetIn(): boolean {
+    return this.about('manage') === null || this.#rules.grantsSubscription(this.#who, this.#name);
+  }
+
+  /**
+   * How the user stands to a durable subscription. A `successor` has a claim, or every group of a user who has one, and
+   * so could also read that user's queues. `open`: it is shared, or no user owns it. `unknown`: an earlier version has
+   * stored the owner without groups, and the settings do not have that user.
+   */
+  #findStanding(): 'open' | 'successor' | 'unknown' | 'stranger' {
+    const { user, groups } = this.#who;
+    const claims = this.#catalog.privateClaimsOf?.(this.#name) ?? [];
+    if ((claims[0]?.login ?? '') === '') return 'open';
+    if (claims.some(({ login }) => login === user)) return 'successor';
+    const known = claims.map((one) => (this.#users?.get(one.login) ?? one).groups).filter((one) => one !== undefined);
+    if (known.length === 0) return 'unknown';
+    return known.some((needed) => needed.every((group) => groups.includes(group))) ? 'successor' : 'stranger';
   }
 
   #aboutEndOfDurable(): Denial | null {

@@ -263,7 +263,11 @@ export class NodeSecurity implements NodeAccess {
 
   /** Checks a permission of an admitted client. `user` is null if it did not have to log in. See `Access.denies`. */
   denies(who: Requester, action: Action, destination: string | null): Denial | null {
-    return decideHostAccess(who, action, destination, { hosts: this.#hosts, catalog: this.#catalog });
+    return decideHostAccess(who, action, destination, {
+      hosts: this.#hosts,
+      catalog: this.#catalog,
+      users: this.#users,
+    });
   }
 
   /** See `Access.grantedPrefixes`. */

@@ -6,6 +6,7 @@ import {
   bareName,
   defaultHost,
   isAdvisoryTopic,
+  isDurableQueue,
   isNamedQueue,
   isVirtualTopicQueue,
   matchesAdvisories,
@@ -180,6 +181,12 @@ export class PermissionRules {
   /** Returns whether the entry that applies to `A::Q` is one for qualified names, which replaces those for `A`. */
   hasQualifiedEntry({ user }: Pick<Grantee, 'user'>, destination: string): boolean {
     return this.#ruleFor(user, destination)?.match.includes('::') === true;
+  }
+
+  /** Returns whether the entry that applies to a durable subscription names it with `/dsub/`, and grants `read`. */
+  grantsSubscription({ user, groups }: Grantee, queue: string): boolean {
+    const rule = this.#ruleFor(user, queue);
+    return rule !== undefined && isDurableQueue(rule.match) && allows(rule.read, groups);
   }
 
   /** Returns true if the entries show that each client who may write to `source` may also write to `target`. */

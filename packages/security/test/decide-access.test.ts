@@ -1,7 +1,8 @@
 import t from 'tap';
 
 import { decideAccess } from '../src/decide-access.ts';
-import type { Action } from '@lockstep/core';
+import type { AccessBasis } from '../src/decide-access.ts';
+import type { Action, DurableClaim } from '@lockstep/core';
 import type { DestinationCatalog } from '@lockstep/node';
 import { PermissionRules } from '../src/permission-rules.ts';
 import type { PermissionRule } from '../src/permission-rules.ts';
@@ -166,6 +167,30 @@ t.test('an entry for the queue of a durable subscription applies in addition to 
     roles.filter((role) => decideAccess(identityOf(role), action, '/dsub/news.main', { rules, catalog }) === null);
   t.same(may('read'), ['boss']);
   t.same(may('manage'), ['ops', 'root']);
+});
+
+t.test('a private durable subscription is for its owner, successors, administrators and named readers', async (t) => {
+  const may = (action: Action, claims: readonly DurableClaim[], more: Partial<AccessBasis> = {}): readonly Role[] => {
+    const basis = { rules, catalog: { ...catalog, privateClaimsOf: () => claims }, ...more };
+    return roles.filter((role) => decideAccess(identityOf(role), action, '/dsub/news.main', basis) === null);
+  };
+  const owner = { login: 'owner', groups: ['owner'] };
+  t.same(may('share', [owner]), ['owner', 'root']);
+  t.same(may('succeed', [owner]), ['owner']);
+  t.same(may('read', [owner]), users, 'browsing takes nothing');
+  t.same(may('share', [owner], { rules: null }), users);
+  t.same(may('share', [{ login: 'gone', groups: ['boss'] }]), ['boss', 'root']);
+  t.same(may('share', [{ login: 'gone', groups: ['boss', 'user'] }]), ['root'], 'one of the groups is not enough');
+  t.same(may('share', [owner, { login: 'user', groups: ['renamed'] }]), ['user', 'owner', 'root']);
+  const configured = { users: new Map([['owner', { groups: ['ops'] }]]) };
+  t.same(may('share', [{ login: 'owner', groups: ['boss'] }], configured), ['owner', 'ops', 'root']);
+  t.same(may('share', [{ login: 'owner' }], configured), ['owner', 'ops', 'root']);
+  t.same(may('share', [{ login: 'gone' }]), users, 'an earlier version has stored no groups');
+  t.same(may('succeed', [{ login: 'gone' }]).includes('root'), false);
+  t.same(may('share', [{ login: 'gone' }, owner]), ['owner', 'root']);
+  const named = new PermissionRules([rule('/dsub/news.>', { read: ['boss'] }), rule('>', { read: ['*'] })]);
+  t.same(may('share', [owner], { rules: named }), ['owner', 'boss']);
+  t.same(may('succeed', [owner], { rules: named }), ['owner']);
 });
 
 t.test('a user whose name has `::` keeps the destinations of `{user}`', async (t) => {

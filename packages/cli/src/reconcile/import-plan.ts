@@ -270,7 +270,14 @@ export class ImportPlan {
     if (isNewStream && stream.isByPolicy && !isRetainedQueue(queue)) return 'notStream';
     if (binding !== undefined) {
       const { topic, selector, notFrom } = binding;
-      const old = { queue, topic, selector, notFrom, owner: replica.durableOwnerOf(queue) };
+      const old = {
+        queue,
+        topic,
+        selector,
+        notFrom,
+        owner: replica.durableOwnerOf(queue),
+        claims: replica.durableClaimsOf(queue),
+      };
       const present = facts.binding ?? this.bindings.get(queue) ?? null;
       if (present === null && hasHad(binding.position) && !isRetainedQueue(queue)) return 'ended';
       if (present !== null && present.owner !== null && old.owner !== null && present.owner !== old.owner)

@@ -12,8 +12,10 @@ export type Action =
   | 'see'
   /** Learn the names and addresses of the clients that use the destination. */
   | 'watch'
-  /** Consume a durable subscription together with other clients. */
+  /** Consume a durable subscription that exists. */
   | 'share'
+  /** Go on with a private durable subscription in the place of its owner, and keep that right when groups change. */
+  | 'succeed'
   /** Use the name of this queue as `x-queue-name`. */
   | 'borrowName'
   /**

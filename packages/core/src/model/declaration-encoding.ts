@@ -64,7 +64,8 @@ export function encodeDeclaration(declaration: Declaration): EncodedDeclaration 
     }
     case 'durable-owner': {
       const login = toWellFormed(declaration.login);
-      return { key: ownerPrefix + encodeURIComponent(login) + queue, topic: queue, selector: '', notFrom: login };
+      const selector = declaration.groups === undefined ? '' : JSON.stringify(declaration.groups);
+      return { key: ownerPrefix + encodeURIComponent(login) + queue, topic: queue, selector, notFrom: login };
     }
     case 'temporary': {
       const login = toWellFormed(declaration.login);
@@ -83,7 +84,10 @@ export function decodeDeclaration(key: string, texts: DeclarationTexts): Declara
 }
 
 function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationTexts): Declaration | null {
-  if (key.startsWith(ownerPrefix)) return { kind: 'durable-owner', queue: topic, login: notFrom };
+  if (key.startsWith(ownerPrefix)) {
+    const groups = decodeGroups(selector);
+    return { kind: 'durable-owner', queue: topic, login: notFrom, ...(groups && { groups }) };
+  }
   if (key.startsWith(temporaryPrefix)) {
     const end = notFrom.indexOf('\n');
     return { kind: 'temporary', queue: selector, owner: notFrom.slice(0, end), login: notFrom.slice(end + 1) };
@@ -110,6 +114,17 @@ function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationT
   if (topic === exclusive || topic === exclusiveAutoDelete)
     return { kind: 'exclusive', queue: key, owner: notFrom, isAutoDelete: topic === exclusiveAutoDelete };
   return topic === autoDelete ? { kind: 'auto-delete', queue: key } : null;
+}
+
+/** Null: the text is not a list of groups. */
+function decodeGroups(text: string): readonly string[] | null {
+  if (text === '') return null;
+  try {
+    const groups: unknown = JSON.parse(text);
+    return Array.isArray(groups) && groups.every((group) => typeof group === 'string') ? groups : null;
+  } catch {
+    return null;
+  }
 }
 
 export function isSameDeclaration(one: Declaration, other: Declaration): boolean {

@@ -38,6 +38,14 @@ export type DeclaringScope = 'any' | 'new' | 'none';
 /** A client's declaration of a stream. Without `scope`, it applies to any queue. */
 export type StreamDeclaration = StreamLimits & { readonly scope?: DeclaringScope };
 
+/** A user's claim to a durable subscription. The first claim is the owner's, and later ones are those of successors. */
+export interface DurableClaim {
+  /** Empty for clients without a login. */
+  readonly login: string;
+  /** The user's groups at its last SUBSCRIBE, sorted. Absent: that was before the feature `durableClaims`. */
+  readonly groups?: readonly string[];
+}
+
 /** The fields of each kind of declaration, besides its queue. */
 interface FieldsByKind {
   readonly binding: Binding;
@@ -58,8 +66,8 @@ interface FieldsByKind {
     readonly topic: string;
     readonly hasTopicLimits?: true;
   };
-  /** `login` is empty for clients without one. If several users claim a subscription, the first in the log owns it. */
-  readonly 'durable-owner': { readonly login: string };
+  /** If several users claim a subscription, the first in the log owns it. */
+  readonly 'durable-owner': DurableClaim;
   /**
    * A named temporary destination (ADR 0067). `queue` is its full name, also for a topic. `owner` identifies the
    * connection that has claimed it last, which may have ended. `login` is empty for clients without one.

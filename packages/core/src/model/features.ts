@@ -33,6 +33,8 @@ export const featureLevels = {
   shortenedExpiries: 11,
   /** The log has the ids of the messages that links fetch from an ActiveMQ. */
   fetchedIds: 11,
+  /** The claims to a durable subscription have their users' groups, and the owner's successors add claims. */
+  durableClaims: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -63,6 +63,10 @@ export interface SubscriptionOptions {
    * Absent: ownership is not checked.
    */
   readonly owner?: string;
+  /** The groups of `owner`, which its claim stores. Absent: the subscription is shared, or the client has no login. */
+  readonly ownerGroups?: readonly string[];
+  /** `owner` adds a claim even if the subscription has one of another user. See the action `succeed`. */
+  readonly isSuccessor?: boolean;
   /** The subscription reads a stream. Absent: if its queue is a stream, it reads from `next`, or with `retroactive` from `first`. */
   readonly start?: StreamStart;
 }

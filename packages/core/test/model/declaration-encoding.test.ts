@@ -14,6 +14,7 @@ const released: readonly (readonly [Declaration, string, string, string, string]
   [{ kind: 'auto-delete', queue }, queue, '/auto-delete/', '', ''],
   [{ kind: 'expiry', queue, unusedMs: 1500 }, '/expiry//queue/q', '/expiry/', '', '1500'],
   [{ kind: 'durable-owner', queue: '/dsub/n', login: 'a/ä' }, '/owner/a%2F%C3%A4/dsub/n', '/dsub/n', '', 'a/ä'],
+  [{ kind: 'durable-owner', queue: '/dsub/n', login: 'a', groups: ['g'] }, '/owner/a/dsub/n', '/dsub/n', '["g"]', 'a'],
   [{ kind: 'durable-owner', queue: '/dsub/n', login: '' }, '/owner//dsub/n', '/dsub/n', '', ''],
   [
     { kind: 'collector', queue, topic: '/topic/t', selector: 'a\n= 1' },

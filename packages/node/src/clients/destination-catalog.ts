@@ -1,5 +1,6 @@
-import type { DestinationPolicy, Replica } from '@lockstep/core';
-import { isNamedQueue } from '@lockstep/kernel';
+import type { DestinationPolicy, DurableClaim, Replica } from '@lockstep/core';
+import { splitComposite } from '@lockstep/core';
+import { isNamedQueue, isSharedSubscription } from '@lockstep/kernel';
 
 /** The state of destinations that access decisions depend on. */
 export interface DestinationCatalog {
@@ -12,6 +13,11 @@ export interface DestinationCatalog {
   readonly topicOf: (queue: string) => string | null;
   /** Returns the owner of a durable subscription: its login, empty for clients without one, or null if unknown. */
   readonly ownerOf: (queue: string) => string | null;
+  /**
+   * Returns the claims to a private durable subscription, the owner's first. Empty or absent: there is none, or its name
+   * or its topic's policy shares it.
+   */
+  readonly privateClaimsOf?: (queue: string) => readonly DurableClaim[];
   /** Returns the connection that owns an exclusive queue (see `Access.denies`); null if all may use it. */
   readonly exclusiveTo: (queue: string) => string | null;
   /** Returns whether the queue's policy has `collectVirtualTopic`. */
@@ -33,7 +39,10 @@ export const noCatalog: DestinationCatalog = {
 
 /** Provides access control with this node's replicated knowledge of destinations. */
 export function createDestinationCatalog(
-  replica: Pick<Replica, 'hasQueue' | 'isStream' | 'topicOf' | 'durableOwnerOf' | 'exclusiveOwnerOf'>,
+  replica: Pick<
+    Replica,
+    'hasQueue' | 'isStream' | 'topicOf' | 'durableOwnerOf' | 'durableClaimsOf' | 'exclusiveOwnerOf'
+  >,
   policyOf: (queue: string) => DestinationPolicy,
 ): DestinationCatalog {
   const topicOf = (queue: string): string | null => replica.topicOf(queue);
@@ -43,6 +52,12 @@ export function createDestinationCatalog(
     isStream: (queue) => replica.isStream(queue),
     topicOf,
     ownerOf: (queue) => replica.durableOwnerOf(queue),
+    privateClaimsOf(queue) {
+      const topic = topicOf(queue);
+      const isShared =
+        topic === null || isSharedSubscription(queue) || policyOf(splitComposite(topic)[0]!).sharedSubscriptions;
+      return isShared ? [] : replica.durableClaimsOf(queue);
+    },
     exclusiveTo: (queue) => replica.exclusiveOwnerOf(queue),
     collectsVirtualTopic: (queue) => policyOf(queue).collectVirtualTopic,
     isSubscribedByName: (queue) => policyOf(queue).subscribedTopics !== null,

@@ -36,6 +36,7 @@ export interface ExportSource {
     | 'bindings'
     | 'streams'
     | 'durableOwnerOf'
+    | 'durableClaimsOf'
     | 'settings'
     | 'usesVirtualHosts'
     | 'offsets'
@@ -69,7 +70,11 @@ export async function* exportBlocks(source: ExportSource): AsyncGenerator<Export
     hash.update(text);
     return { text, messages };
   };
-  const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
+  const bindings = replica
+    .bindings()
+    .map((one) =>
+      bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue), claims: replica.durableClaimsOf(one.queue) }),
+    );
   const streams = replica.streams().map(streamLine);
   const isExtended = streams.length > 0 || replica.usesVirtualHosts;
   const branches = replica.pendingBranches().map(({ position }) => position);

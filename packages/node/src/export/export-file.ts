@@ -12,7 +12,7 @@ import {
   noAttributes,
   priorityMax,
 } from '@lockstep/core';
-import type { Binding, ImportedMessage, MessageAttributes, MessageSchedule } from '@lockstep/core';
+import type { Binding, DurableClaim, ImportedMessage, MessageAttributes, MessageSchedule } from '@lockstep/core';
 import {
   decodeTextStrictly,
   hasBareName,
@@ -131,10 +131,13 @@ function textOrBase64(name: 'headers' | 'body', bytes: Uint8Array): Record<strin
 export interface ExportedBinding extends Binding {
   /** See `Replica.durableOwnerOf`. */
   readonly owner: string | null;
+  /** See `Replica.durableClaimsOf`. Absent or empty: only `owner` is known. */
+  readonly claims?: readonly DurableClaim[];
 }
 
-export function bindingLine({ queue, topic, selector, notFrom, owner }: ExportedBinding): string {
-  const owned = owner === null ? {} : { owner };
+export function bindingLine({ queue, topic, selector, notFrom, owner, claims = [] }: ExportedBinding): string {
+  const hasGroups = claims.some(({ groups }) => groups !== undefined);
+  const owned = owner === null ? {} : { owner, ...(hasGroups && { claims }) };
   return JSON.stringify(toPlainFields({ lockstep: 'binding', queue, topic, selector, notFrom, ...owned }));
 }
 
@@ -204,7 +207,7 @@ function parseDeadLetter(value: unknown): ImportedMessage['deadLetter'] | undefi
 }
 
 /** Returns the binding, or a description of the problem. */
-function parseBinding({ queue, topic, selector, notFrom, owner = null }: Fields): ExportedBinding | string {
+function parseBinding({ queue, topic, selector, notFrom, owner = null, claims }: Fields): ExportedBinding | string {
   if (typeof queue !== 'string' || !isExportedQueue(queue)) return '`queue` must be /queue/NAME or /dsub/NAME';
   if (typeof topic !== 'string' || !topic.split(',').every(isOneTopic)) {
     return '`topic` must be /topic/NAME';
@@ -213,9 +216,17 @@ function parseBinding({ queue, topic, selector, notFrom, owner = null }: Fields)
   if (!isWhole) return '`selector` and `notFrom` must be strings';
   const condition = parseSelector(selector);
   if (!(condition instanceof Selector)) return `\`selector\` is invalid: ${condition.message}`;
-  return owner === null || typeof owner === 'string'
-    ? { queue, topic, selector, notFrom, owner }
-    : '`owner` must be a string';
+  if (owner !== null && typeof owner !== 'string') return '`owner` must be a string';
+  const binding = { queue, topic, selector, notFrom, owner };
+  if (claims === undefined) return binding;
+  if (!Array.isArray(claims) || !claims.every(isClaim) || claims[0]?.login !== owner)
+    return '`claims` must list objects with `login` and `groups`, that of `owner` first';
+  return { ...binding, claims: claims.map(({ login, groups }) => ({ login, ...(groups && { groups }) })) };
+}
+
+function isClaim(value: unknown): value is DurableClaim {
+  const { login, groups = [] } = (value ?? {}) as Fields;
+  return typeof login === 'string' && Array.isArray(groups) && groups.every((group) => typeof group === 'string');
 }
 
 /** Checks where a message was sent. Only a scheduled message, which is sent again, may have several destinations. */

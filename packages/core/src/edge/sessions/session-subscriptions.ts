@@ -2,9 +2,10 @@ import { defaultHost, durableQueueName, hostOf, inHost, isForwardQueue, isTopic,
 
 import { clientDestination, ownerAttributes } from '../../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
+import { hasFeature } from '../../model/features.ts';
 import { consumerDeclaration } from '../../model/declarations.ts';
 import type { Declaration, DeclaringScope } from '../../model/declarations.ts';
-import { requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
+import { isSameDeclaration, requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
 import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import {
   badDestination,
@@ -14,7 +15,7 @@ import {
   streamRefusal,
   subscriptionInUse,
 } from '../../model/refusals.ts';
-import type { Refusal, Request, Settlement } from '../../model/requests.ts';
+import type { Refusal, Request, Settlement, SubscriptionOptions } from '../../model/requests.ts';
 import { boundQueueOf, findNewlyBound, isBoundToHiddenTopic } from '../declarations/bound-queue.ts';
 import { BrowsedQueues } from '../queues/browsed-queues.ts';
 import { RetainedReplay } from '../streams/retained-replay.ts';
@@ -44,6 +45,8 @@ const internalSubscription = 0;
  * than this.
  */
 const workerListsMax = 4;
+/** The most claims to one durable subscription. Further successors still get in by their groups. */
+const claimsMax = 16;
 
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
 export class SessionSubscriptions {
@@ -170,7 +173,7 @@ export class SessionSubscriptions {
       return null;
     }
     const consumerRequest = { binding: null, window: 0, ...request, ...bound };
-    if (options?.owner !== undefined && bound !== null) this.#registerOwner(session, bound.destination, options.owner);
+    if (bound !== null) this.#claimDurable(session, bound.destination, options);
     const consumer = this.#parts.consumers.add(session, consumerRequest, subscription);
     consumer.token = request.token;
     this.of(session).set(subscription, consumer);
@@ -189,8 +192,7 @@ export class SessionSubscriptions {
       : undefined;
     if (topic !== undefined && topic !== request.destination)
       return streamRefusal('in-use', sources[0]!, 'it is the stream of another topic: use another x-queue-name');
-    const owner = request.options?.owner;
-    if (owner !== undefined && request.stream !== undefined) this.#registerOwner(session, sources[0]!, owner);
+    if (request.stream !== undefined) this.#claimDurable(session, sources[0]!, request.options);
     this.of(session).set(request.subscription, this.#parts.readers.subscribe(session, request, sources));
     return null;
   }
@@ -253,16 +255,25 @@ export class SessionSubscriptions {
   }
 
   /**
-   * Registers the login as the owner of the durable subscription, unless it has one. The log stores the owner before
-   * the subscription.
+   * Stores the user's claim to the durable subscription if it is the first or a successor's, or if the user's groups
+   * have changed. The log stores the owner before the subscription.
    */
-  #registerOwner(session: EdgeSession, durable: string, owner: string): void {
+  #claimDurable(session: EdgeSession, queue: string, options: SubscriptionOptions | null): void {
+    if (options?.owner === undefined) return;
     const { declarations } = this.#parts.state;
-    if (declarations.ownersOf(durable).length > 0) return;
+    const login = options.owner;
+    const groups = hasFeature(this.#parts.options, 'durableClaims') ? options.ownerGroups?.toSorted() : undefined;
+    const claim: Declaration = { kind: 'durable-owner', queue, login, ...(groups && { groups }) };
+    const claims = declarations.ownersOf(queue);
+    if (claims.length > 0) {
+      const own = claims.find((one) => one.login === login);
+      const isDue = own ? !isSameDeclaration(own, claim) : options.isSuccessor === true && claims.length < claimsMax;
+      if (groups === undefined || !isDue) return;
+    }
     // A subscription without an owner comes from an earlier version, which stored none. It may belong to a user, so an
     // anonymous client must not become its owner.
-    if (owner === '' && declarations.get(durable) !== undefined) return;
-    this.#store(session, { kind: 'durable-owner', queue: durable, login: owner });
+    if (login === '' && declarations.get(queue) !== undefined) return;
+    this.#store(session, claim);
   }
 
   /**

@@ -310,7 +310,8 @@ export class ConsumerRequests {
     const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
     // Otherwise the queue must be without consumers: either it allows only one, or a different binding is about to
     // replace the present one, which deletes the queue's messages.
-    const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isGraceOver);
+    const refusal =
+      isShared || isFirstBinding || wanted.kind === 'durable-owner' ? null : this.#inUse(queue, isGraceOver);
     if (refusal === 'wait') return false;
     if (refusal === null && !isSame) return this.#declare(pending, consumerRequest, wanted);
     this.#answer(pending, consumerRequest, refusal);
@@ -319,7 +320,7 @@ export class ConsumerRequests {
 
   /** Proposes the declaration, unless the limits refuse it. Returns whether the request was answered. */
   #declare(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
-    const { changes, limits } = this.#context;
+    const { changes, limits, state } = this.#context;
     const refusal = this.#admit(wanted, pending.isReattached);
     if (refusal === null) {
       changes.declare(wanted);
@@ -328,8 +329,9 @@ export class ConsumerRequests {
       limits.reservations.cancel();
       return false;
     }
-    if (wanted.kind === 'durable-owner') this.#refusedOwners.set(wanted.queue, refusal);
-    // The claim of an owner is answered with success. The request for the binding, which follows, gets the refusal.
+    if (wanted.kind === 'durable-owner' && state.declarations.get(wanted.queue) === undefined)
+      this.#refusedOwners.set(wanted.queue, refusal);
+    // A claim is answered with success. If the subscription is new, the request for its binding gets the refusal.
     this.#answer(pending, consumerRequest, wanted.kind === 'durable-owner' ? null : refusal);
     return true;
   }
@@ -344,8 +346,9 @@ export class ConsumerRequests {
     const { kind, queue } = wanted;
     const ownerRefusal = kind === 'binding' ? this.#refusedOwners.get(queue) : undefined;
     if (ownerRefusal !== undefined && this.#refusedOwners.delete(queue)) return ownerRefusal;
-    // The owner of a subscription that exists already is admitted too, so that a full broker can be drained.
-    if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
+    // The first owner of a subscription that exists already is admitted too, so that a full broker can be drained.
+    const isBound = kind === 'durable-owner' && state.declarations.get(queue) !== undefined;
+    if (isReattached || (isBound && state.declarations.ownersOf(queue).length === 0)) return null;
     // The replies in a temporary queue may have filled the broker, and only a further claim can consume them.
     if (kind === 'temporary' && state.declarations.get(declarationKey(wanted)) !== undefined) return null;
     // A worker must be able to drain a queue with messages even in a full broker, so its declarations are exempt.
@@ -354,7 +357,8 @@ export class ConsumerRequests {
       limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
     // For an owner, the limits must also have room for the binding that follows. That room is only checked: if it were
     // reserved, the binding itself could not use it.
-    const refusal = kind === 'durable-owner' ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
+    const needsReserve = kind === 'durable-owner' && !isBound;
+    const refusal = needsReserve ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
     return refusal ?? limits.admit(price());
   }
 

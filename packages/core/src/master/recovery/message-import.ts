@@ -5,7 +5,7 @@ import { ImportWriter } from '../../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../../model/commands/import-writer.ts';
 import { offsetJumpCommand, streamLossCommand } from '../../model/commands/streams.ts';
 import { deadLetterBytesOf } from '../../model/dead-letter-reason.ts';
-import type { Binding, Declaration } from '../../model/declarations.ts';
+import type { Binding, Declaration, DurableClaim } from '../../model/declarations.ts';
 import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.ts';
 import { featureLevels } from '../../model/features.ts';
 import { finalOrder, toRanges } from '../../model/recovery.ts';
@@ -29,6 +29,8 @@ import type { QueueFacts } from './describe-for-comparison.ts';
 export interface ImportedBinding extends Binding {
   /** See `Replica.durableOwnerOf`. */
   readonly owner: string | null;
+  /** See `Replica.durableClaimsOf`. Absent or empty: only `owner` is known. */
+  readonly claims?: readonly DurableClaim[];
 }
 
 type Wanted = ImportedBinding | Declaration<'stream'>;
@@ -234,7 +236,7 @@ export class MessageImport {
       if (state.messages.streams.isDeclared(queue)) return [];
       return isQueueInUse(queue) ? `${queue} is a stream in the export, but a queue in use here` : [wanted];
     }
-    const { topic, selector, notFrom, owner } = wanted;
+    const { topic, selector, notFrom, owner, claims = [] } = wanted;
     const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
     const known = state.declarations.get(queue);
     if (known !== undefined && !isSameDeclaration(known, binding))
@@ -242,7 +244,10 @@ export class MessageImport {
     // The stream of a topic is declared again even if it exists, because the master may delete it as empty before the
     // import ends.
     if (known !== undefined && !isRetainedQueue(queue)) return [];
-    return owner === null ? [binding] : [{ kind: 'durable-owner', queue, login: owner }, binding];
+    if (owner === null) return [binding];
+    const keepsClaims = claims.length > 0 && this.#target.level() >= featureLevels.durableClaims;
+    const kept = keepsClaims ? claims : [{ login: owner }];
+    return [...kept.map((claim) => ({ kind: 'durable-owner' as const, queue, ...claim })), binding];
   }
 
   /**

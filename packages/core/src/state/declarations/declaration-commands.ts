@@ -36,8 +36,9 @@ export function applyBind(state: ReplicatedState, names: DestinationNames, posit
     return state.declarations.set({ ...declaration, queue: known.queue }, position, usedMs);
   if (known !== undefined) {
     // Collectors with the same key differ only in their time to live, so the demand for their topic goes on.
-    const isKept =
-      isSameDeclaration(known, declaration) || (known.kind === 'collector' && declaration.kind === 'collector');
+    // Claims with the same key differ only in their groups, and their order says who owns the subscription.
+    const isUpdate = known.kind === declaration.kind && (known.kind === 'collector' || known.kind === 'durable-owner');
+    const isKept = isUpdate || isSameDeclaration(known, declaration);
     if (isKept) return state.declarations.set(declaration, known.position, usedMs);
     removeDeclaration(state, known);
   }

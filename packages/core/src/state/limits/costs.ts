@@ -124,6 +124,8 @@ export function declarationBytesOf(declaration: Declaration): number {
   const bytes = 768 + 2 * declaration.queue.length;
   // The key repeats the name, and a named temporary destination is in four more indexes.
   if (declaration.kind === 'temporary') return 2 * bytes + 4 * declaration.login.length;
+  if (declaration.kind === 'durable-owner')
+    return (declaration.groups ?? []).reduce((sum, group) => sum + 48 + 4 * group.length, bytes);
   if (!isTopicSource(declaration)) return bytes;
   const { topic, selector } = declaration;
   const topics = splitComposite(topic);

@@ -1,5 +1,6 @@
 import type { Access, DurableChange, DurableRequest, Plan } from '@lockstep/core';
-import { allTopics, durableQueueName } from '@lockstep/kernel';
+import { splitComposite } from '@lockstep/core';
+import { allTopics, durableQueueName, isDurableQueue, isSharedSubscription } from '@lockstep/kernel';
 
 import { privateDurableName } from '../names/durable-name.ts';
 import { FrameError } from '../frame-error.ts';
@@ -12,9 +13,11 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
   const name = options?.durableName ?? null;
   const change = name === null ? 'new' : changeOf(request, context);
   const queue = name === null || change === 'new' ? destination : durableQueueName(name);
+  const consumed = options?.browser === true ? [] : splitComposite(destination).filter(isDurableQueue);
   return [
     ...checks,
     { action: 'read', destination },
+    ...consumed.map((durable) => ({ action: 'share', destination: durable }) as const),
     ...(change === 'new' ? [] : [{ action: change === 'none' ? 'share' : 'end', destination: queue } as const]),
     ...(stream === undefined ? [] : [{ action: 'declare', destination: queue } as const]),
   ];
@@ -39,17 +42,23 @@ function planContinuation({ destination, checks = [] }: Pick<ParsedSubscribe, 'd
 
 /**
  * Gives a durable subscription its owner and its final name. Clients choose the names, so another user may have a
- * subscription of the same name to other topics. This user is not refused then, but gets a subscription with a private
- * name.
+ * subscription of the same name, which is private or has other topics. This user is not refused then, but gets a
+ * subscription with a private name.
  */
 export function withDurableOwner(request: ParsedSubscribe, context: SessionContext): ParsedSubscribe {
   const { options } = request;
-  const { owner, user } = context.access;
+  const { owner, user, groups = [] } = context.access;
   if (options === null || options.durableName === null || owner === null) return request;
   const name = options.durableName;
-  const isTaken = changeOf(request, context) === 'moved' && !context.permits('end', durableQueueName(name));
+  const change = changeOf(request, context);
+  const mayBePrivate = user !== null && !isSharedSubscription(durableQueueName(name));
+  const isTaken =
+    (change === 'moved' || (change !== 'new' && mayBePrivate)) &&
+    !context.permits(change === 'moved' ? 'end' : 'share', durableQueueName(name));
   const durableName = isTaken && user !== null ? privateDurableName(name, user) : findDurableName(name, context);
-  return { ...request, options: { ...options, durableName, owner } };
+  const queue = durableQueueName(durableName);
+  const claim = mayBePrivate && { ownerGroups: groups, isSuccessor: context.permits('succeed', queue) };
+  return { ...request, options: { ...options, durableName, owner, ...claim } };
 }
 
 /**

@@ -1,0 +1,75 @@
+/** A durable subscription keeps its messages for its owner and the owner's successors, whoever else uses its name. */
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { lockstep } from '../harness/commands.ts';
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import { ReceiptClient } from '../harness/receipt-client.ts';
+
+t.setTimeout(0);
+
+const login = 'root:secret';
+const launch = { variables: { LOCKSTEP_USERS: `${login}:lockstep-admins` } };
+const cluster = await ProcessCluster.start({ nodes: 1, age: null, launch, login, config: '' });
+t.teardown(() => cluster.stop(!t.passing()));
+const node = await cluster.settled();
+await cluster.logged(node, /all members support feature level/);
+
+async function run(command: string): Promise<void> {
+  const admin = `http://${login}@127.0.0.1:${node.adminPort}`;
+  t.match(await lockstep(...command.split(' '), '--admin', admin), { code: 0 }, command);
+}
+
+function connect(user: string, more: Readonly<Record<string, string>> = {}): Promise<ReceiptClient> {
+  return ReceiptClient.accepted(node.stompPort, { login: user, passcode: 'secret', ...more });
+}
+
+let marks = 0;
+
+/** Subscribes by the same names for each user, and returns the stored messages. It acknowledges none of them. */
+async function findStored(user: string): Promise<readonly string[]> {
+  const client = await connect(user, { 'client-id': 'desk' });
+  const headers = { ack: 'client', 'activemq.subscriptionName': 'main' };
+  await client.confirm('SUBSCRIBE', { id: '1', destination: '/topic/orders', ...headers });
+  const mark = `mark ${++marks}`;
+  await client.send('/topic/orders', mark);
+  await client.message(mark);
+  await client.leave();
+  return client.bodies.filter((body) => !body.startsWith('mark'));
+}
+
+await run('permissions set > read=* write=* admin=lockstep-admins');
+for (const user of ['shop', 'web', 'mail', 'audit']) await run(`users add ${user} --group ${user} --password secret`);
+
+t.test('another user gets a separate subscription, and cannot consume the queue', async (t) => {
+  t.same(await findStored('shop'), []);
+  const web = await connect('web');
+  await web.send('/topic/orders', 'order');
+  t.same(await findStored('web'), []);
+  t.equal(await web.subscribe('/dsub/desk.main', { browser: 'true' }), 'RECEIPT');
+  t.match(await web.ask('SUBSCRIBE', { id: '2', destination: '/dsub/desk.main' }), 'it belongs to another user');
+  t.same(await findStored('root'), ['order']);
+  t.same(await findStored('shop'), ['order']);
+});
+
+t.test("the removed owner's groups still decide after a crash", async (t) => {
+  await run('users add shop2 --group shop --password secret');
+  await run('users remove shop');
+  await cluster.kill(node);
+  cluster.revive(node);
+  await cluster.settled();
+  t.same(await findStored('mail'), []);
+  t.same(await findStored('shop2'), ['order']);
+});
+
+t.test('a successor keeps the subscription in another group, also after a backup and an import', async (t) => {
+  await run('users remove shop2');
+  await run('users add shop2 --group store --password secret');
+  const backup = join(cluster.directory, 'backup');
+  await run(`backup ${backup}`);
+  await run('delete /dsub/desk.main --force');
+  await run(`import ${backup}`);
+  t.same(await findStored('audit'), []);
+  t.same(await findStored('shop2'), ['order']);
+});
