@@ -18,7 +18,8 @@ await cluster.logged(node, /all members support feature level/);
 
 async function run(command: string): Promise<void> {
   const admin = `http://${login}@127.0.0.1:${node.adminPort}`;
-  t.match(await lockstep(...command.split(' '), '--admin', admin), { code: 0 }, command);
+  const { code, stderr } = await lockstep(...command.split(' '), '--admin', admin);
+  if (code !== 0) throw new Error(`${command}: ${stderr}`);
 }
 
 function connect(user: string, more: Readonly<Record<string, string>> = {}): Promise<ReceiptClient> {

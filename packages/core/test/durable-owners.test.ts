@@ -107,6 +107,15 @@ t.test('claims have the latest groups of the owner and its successors, and keep 
   t.strictSame(bench.broker.replica.durableClaimsOf(queue), claims);
 });
 
+t.test('the owner keeps a subscription with a large backlog when it changes the topic', async (t) => {
+  const bench = new Bench();
+  visit(bench, 'a', 'ann', ['shop']);
+  bench.do(...Array.from({ length: 4001 }, () => send('p', '/topic/t', 'x')));
+  bench.pass(60_000);
+  t.same(replies(bench.do(durable('b', 'ann', '/topic/u'))), ['b']);
+  t.same(bench.broker.replica.durableClaimsOf(queue), [{ login: 'ann', groups: ['shop'] }]);
+});
+
 t.test('the claims to a durable subscription are limited, and end with it', async (t) => {
   const bench = new Bench();
   for (let i = 0; i < 20; i++) visit(bench, `c${i}`, `user${i}`, ['shop']);

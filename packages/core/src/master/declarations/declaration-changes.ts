@@ -37,6 +37,8 @@ export class DeclarationChanges {
    * declaration remains, and the request is repeated.
    */
   readonly #emptying = new Set<Stored>();
+  /** The declarations that are removed only to make way for another. Their subscriptions keep their owners. */
+  readonly #replaced = new WeakSet<Stored>();
   /**
    * The last proposed change of each key, with its log position. Invariant: the entries are ordered by position, so the
    * applied ones come first. Those stay until somebody asks for them, or until `flush`.
@@ -95,8 +97,10 @@ export class DeclarationChanges {
    */
   declare(declaration: Declaration): boolean {
     const existing = this.#ports.state.declarations.get(declarationKey(declaration));
-    if (existing !== undefined && !isSameDeclaration(existing, declaration) && this.#hasLargeQueue(existing))
+    if (existing !== undefined && !isSameDeclaration(existing, declaration) && this.#hasLargeQueue(existing)) {
+      this.#replaced.add(existing);
       return this.remove(existing);
+    }
     const out = new ByteWriter(0);
     writeBind(out, declaration, this.#ports.now());
     return this.#propose(declaration, 'declaration', [out]);
@@ -157,9 +161,8 @@ export class DeclarationChanges {
   #proposeRemoval(stored: Stored): boolean {
     const { declarations } = this.#ports.state;
     const { queue } = stored;
-    const others = definesQueue(stored)
-      ? [...declarations.ownersOf(queue), declarations.expiryOf(queue), declarations.streamOf(queue)]
-      : [];
+    const owners = this.#replaced.has(stored) ? [] : declarations.ownersOf(queue);
+    const others = definesQueue(stored) ? [...owners, declarations.expiryOf(queue), declarations.streamOf(queue)] : [];
     const commands = [stored, ...others.filter((one) => one !== undefined)].map(({ key, position }) => {
       const out = new ByteWriter(0);
       writeUnbind(out, key, position);
