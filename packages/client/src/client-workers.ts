@@ -63,7 +63,7 @@ export class ClientWorkers {
     const report = this.#reporter(options);
     const runner = {
       ...retryingRunner(this.#ports.attemptOf(handler, options, report), report),
-      isKeyTaken: options.onError && ((job: Job) => this.#ports.hasKey(job.destination, job.key!).catch(() => false)),
+      isKeyTaken: (job: Job) => this.#ports.hasKey(job.destination, job.key!).catch(() => false),
     };
     return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner);
   }
@@ -108,7 +108,8 @@ export class ClientWorkers {
       throw new StompClientError('misuse', message, undefined, 'Use read, or an ordinary queue.');
     }
     if (this.#isClosing) messages.stop();
-    const worker = new JobWorker(messages, concurrency, runner, this.#turns, () => this.#pause(refusalPauseMs));
+    const settings = { concurrency, hasOnError: options.onError !== undefined };
+    const worker = new JobWorker(messages, settings, runner, this.#turns, () => this.#pause(refusalPauseMs));
     this.#running.add(worker);
     void worker.ended.then(() => this.#running.delete(worker));
     return worker;

@@ -15,8 +15,8 @@ export interface JobRunner {
   run(message: IncomingMessage, worker: JobWorker): Promise<HandlerOutcome>;
   /** Called if the acknowledgement of a finished job is lost, before the message can come again. */
   noteUnconfirmed?(message: IncomingMessage): void;
-  /** Asks the broker whether the job's key is in use. Never rejects. Missing if nothing depends on the answer. */
-  readonly isKeyTaken?: ((job: IncomingMessage) => Promise<boolean>) | undefined;
+  /** Asks the broker whether the job's key is in use. Never rejects. */
+  readonly isKeyTaken?: (job: IncomingMessage) => Promise<boolean>;
   readonly report: (error: unknown, message: IncomingMessage) => void;
 }
 
@@ -42,6 +42,7 @@ export class JobWorker implements ClientWorker {
   readonly turns: HandlerTurns;
   readonly #messages: MessageStream;
   readonly #runner: JobRunner;
+  readonly #hasOnError: boolean;
   /** The failed jobs whose reports wait for their keys, by id. */
   readonly #leaving = new Map<string, IncomingMessage>();
   /** Jobs whose handlers run, also those of lost connections. */
@@ -52,7 +53,7 @@ export class JobWorker implements ClientWorker {
 
   constructor(
     messages: MessageStream,
-    concurrency: number,
+    { concurrency, hasOnError }: { readonly concurrency: number; readonly hasOnError: boolean },
     runner: JobRunner,
     turns: HandlerTurns,
     pause: () => Promise<void>,
@@ -61,6 +62,7 @@ export class JobWorker implements ClientWorker {
     this.pause = pause;
     this.#messages = messages;
     this.#runner = runner;
+    this.#hasOnError = hasOnError;
     // The loop starts a moment later, because the first handler may close the client, and the client must know this
     // worker by then.
     const loop = Promise.resolve().then(() => this.#loop(concurrency));
@@ -91,6 +93,11 @@ export class JobWorker implements ClientWorker {
     message.hasPlace = false;
     this.#running--;
     this.#notifyLoop();
+  }
+
+  /** Such a job keeps its place until it is reported, because `onError` may stop the worker. */
+  awaitsReport(job: IncomingMessage): boolean {
+    return this.#hasOnError && job.failure !== null;
   }
 
   /** Reports the job's `failure`, if that is still due. It precedes the reports of the errors that follow from it. */
@@ -141,9 +148,8 @@ export class JobWorker implements ClientWorker {
     if (isLost) this.#reportLoss(message);
     let settling = isLost ? null : settle(message, outcome);
     if (turns.claimFlush(startedMs)) turns.flush();
-    // A failed job keeps its place until it is reported, because the program may then stop the worker.
-    const hasFailed = message.failure !== null;
-    if (!hasFailed) this.#endJob(message);
+    const awaitsReport = this.awaitsReport(message);
+    if (!awaitsReport) this.#endJob(message);
     let isConfirmed = false;
     // The ACK or NACK is repeated after a temporary refusal, because an unsettled message takes its place in the
     // prefetch window for ever.
@@ -161,7 +167,7 @@ export class JobWorker implements ClientWorker {
         settling = isTemporaryError(error) ? settle(message, outcome) : null;
       }
     }
-    if (hasFailed) await this.#endFailedJob(message, isConfirmed);
+    if (awaitsReport) await this.#endFailedJob(message, isConfirmed);
     this.#unsettled--;
     this.#notifyLoop();
   }

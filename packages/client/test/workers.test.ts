@@ -119,6 +119,15 @@ t.test('a failure is reported after the receipt of its NACK, and before the next
   }
 });
 
+t.test('without `onError`, the next job does not wait for the receipt of a NACK', async (t) => {
+  const { bench, one, jobs, deliver } = await startWorker({ prefetch: 2 });
+  await deliver(one, ['1', '2']);
+  one.sendsReceipts = false;
+  jobs.get('1')!.fail(null);
+  await bench.pass(100);
+  t.same([one.said, jobs.size], [['NACK ack-1'], 2]);
+});
+
 t.test('`close` waits for the report of a failure, and for the job that the callback sends', async (t) => {
   const onError = (): void => void client.send('/queue/a', 'next');
   const { bench, one, client, jobs, deliver } = await startWorker({ onError });

@@ -99,7 +99,7 @@ export class HandlerRuns {
         // recorded meanwhile. In a message group, the next job takes over this job's place instead. After a lost
         // connection, the next job may be this one again, so the worker must first note that it is finished. A failed
         // job keeps its place until it is reported, unless that depends on the handler's own settlement.
-        if (job.group === undefined && !job.isStale && (job.failure === null || recorded.mayBeRejecting)) {
+        if (job.group === undefined && !job.isStale && (!worker.awaitsReport(job) || recorded.mayBeRejecting)) {
           // The handler's own transaction has been sent, and may wait long for a full queue.
           if (!recorded.mayBeRejecting) unstored = storing;
           worker.freePlace(job);
