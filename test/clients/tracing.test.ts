@@ -86,7 +86,8 @@ t.test(
       await worker.work('/queue/postpones', (job) => job.postpone(86_400_000));
       await worker.work('/queue/rejects', (job) => job.nack({ requeue: false }));
     });
-    for (const name of ['aborts', 'hangs', 'postpones', 'rejects']) await plain.send(`/queue/${name}`, '');
+    await plain.send('/queue/aborts', '', { key: 'k' });
+    for (const name of ['hangs', 'postpones', 'rejects']) await plain.send(`/queue/${name}`, '');
     t.same(await readPaths(5), [
       'process /queue/aborts (timeout)',
       'process /queue/hangs (timeout)',

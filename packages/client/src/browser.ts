@@ -27,12 +27,12 @@ class PageClient extends FailoverClient implements StompClient {
 
   protected attemptOf(handler: JobHandler, options: WorkOptions): JobAttempt {
     if (options.timeoutMs !== undefined) refuse();
-    return async (job) => {
+    return async (job, worker) => {
       try {
         await handler(job);
         return 'done';
       } catch (thrown) {
-        job.failure = { error: thrown };
+        worker.noteFailure(job, thrown);
         return { requeue: options.attempts !== 1, error: messageOfError(thrown) };
       }
     };

@@ -91,7 +91,7 @@ export class IncomingMessage implements Job {
    * `JobRun` yet.
    */
   jobRun: JobRun | null | undefined;
-  /** Why the attempt has failed, until its worker has reported that. A handler can throw any value, also null. */
+  /** The error of a failed attempt, while its report waits for the NACK. A handler can throw any value, also null. */
   failure: { readonly error: unknown } | null = null;
 
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {

@@ -8,10 +8,7 @@ import type { MessageStream } from './message-stream.ts';
 
 /** What a worker does with each message. */
 export interface JobRunner {
-  /**
-   * Handles a message. Never rejects. If the runner sets the message's `failure`, the worker reports it after the NACK
-   * has taken effect, so that the program finds the key of a dead letter free.
-   */
+  /** Handles a message, and passes the error of a failed attempt to `noteFailure`. Never rejects. */
   run(message: IncomingMessage, worker: JobWorker): Promise<HandlerOutcome>;
   /** Called if the acknowledgement of a finished job is lost, before the message can come again. */
   noteUnconfirmed?(message: IncomingMessage): void;
@@ -95,9 +92,13 @@ export class JobWorker implements ClientWorker {
     this.#notifyLoop();
   }
 
-  /** Such a job keeps its place until it is reported, because `onError` may stop the worker. */
-  awaitsReport(job: IncomingMessage): boolean {
-    return this.#hasOnError && job.failure !== null;
+  /**
+   * Reports the error of an attempt. For a job with a key, the report waits until the NACK has taken effect, so that
+   * `onError` finds the key of a dead letter free. Other jobs are spared that round trip.
+   */
+  noteFailure(job: IncomingMessage, error: unknown): void {
+    if (this.#hasOnError && job.key !== null) job.failure = { error };
+    else this.#runner.report(error, job);
   }
 
   /** Reports the job's `failure`, if that is still due. It precedes the reports of the errors that follow from it. */
@@ -148,7 +149,8 @@ export class JobWorker implements ClientWorker {
     if (isLost) this.#reportLoss(message);
     let settling = isLost ? null : settle(message, outcome);
     if (turns.claimFlush(startedMs)) turns.flush();
-    const awaitsReport = this.awaitsReport(message);
+    // A job keeps its place until its failure is reported, because `onError` may stop the worker.
+    const awaitsReport = message.failure !== null;
     if (!awaitsReport) this.#endJob(message);
     let isConfirmed = false;
     // The ACK or NACK is repeated after a temporary refusal, because an unsettled message takes its place in the
@@ -185,7 +187,7 @@ export class JobWorker implements ClientWorker {
   async #endFailedJob(job: IncomingMessage, isConfirmed: boolean): Promise<void> {
     const { isKeyTaken } = this.#runner;
     const isLeaving = !isConfirmed && job.isStale && job.header('lockstep-last-delivery') === 'true';
-    if (!isLeaving || job.key === null || isKeyTaken === undefined) {
+    if (!isLeaving || isKeyTaken === undefined) {
       this.reportFailure(job);
       return this.#endJob(job);
     }

@@ -35,7 +35,7 @@ export class Responder implements JobRunner {
       reply = resultReply(request, result);
     } catch (error) {
       if (!expectsReply) {
-        request.failure = { error };
+        worker.noteFailure(request, error);
         return { requeue: false, error: messageOfError(error) };
       }
       this.report(error, request);

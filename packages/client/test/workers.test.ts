@@ -103,8 +103,10 @@ t.test('a lost acknowledgement is reported, and its job does not run again', asy
   t.match(errors[0], { code: 'lost', message: /acknowledgement of message 1/, advice: /heartBeatMs/ });
 });
 
-t.test('a failure is reported after the receipt of its NACK, and before the next job starts', async (t) => {
-  for (const headers of [{}, { JMSXGroupID: 'g' }]) {
+const WITH_KEY = { 'lockstep-message-key': 'k' };
+
+t.test('a job with a key is reported after the receipt of its NACK, and before the next job starts', async (t) => {
+  for (const headers of [WITH_KEY, { ...WITH_KEY, JMSXGroupID: 'g' }]) {
     const started: string[][] = [];
     const onError = (): void => void started.push([...jobs.keys()]);
     const { bench, one, jobs, deliver } = await startWorker({ prefetch: 2, onError });
@@ -119,19 +121,27 @@ t.test('a failure is reported after the receipt of its NACK, and before the next
   }
 });
 
-t.test('without `onError`, the next job does not wait for the receipt of a NACK', async (t) => {
-  const { bench, one, jobs, deliver } = await startWorker({ prefetch: 2 });
-  await deliver(one, ['1', '2']);
-  one.sendsReceipts = false;
-  jobs.get('1')!.fail(null);
-  await bench.pass(100);
-  t.same([one.said, jobs.size], [['NACK ack-1'], 2]);
+t.test('without a key or without `onError`, nothing waits for the receipt of a NACK', async (t) => {
+  const errors: unknown[] = [];
+  const cases = [
+    { options: {}, headers: WITH_KEY },
+    { options: { onError: (error: unknown) => errors.push(error) }, headers: {} },
+  ];
+  for (const { options, headers } of cases) {
+    const { bench, one, jobs, deliver } = await startWorker({ prefetch: 2, ...options });
+    await deliver(one, ['1', '2'], headers);
+    one.sendsReceipts = false;
+    jobs.get('1')!.fail('broken');
+    await bench.pass(100);
+    t.same([one.said, jobs.size], [['NACK ack-1'], 2]);
+  }
+  t.same(errors, ['broken']);
 });
 
 t.test('`close` waits for the report of a failure, and for the job that the callback sends', async (t) => {
   const onError = (): void => void client.send('/queue/a', 'next');
   const { bench, one, client, jobs, deliver } = await startWorker({ onError });
-  await deliver(one, ['1']);
+  await deliver(one, ['1'], WITH_KEY);
   const closing = client.close();
   jobs.get('1')!.fail(new Error('broken'));
   await bench.run(() => closing);
@@ -141,7 +151,7 @@ t.test('`close` waits for the report of a failure, and for the job that the call
   );
 });
 
-const LAST_WITH_KEY = { 'lockstep-last-delivery': 'true', 'lockstep-message-key': 'k' };
+const LAST_WITH_KEY = { 'lockstep-last-delivery': 'true', ...WITH_KEY };
 
 /** A job fails, and its NACK is lost with the first broker. The second broker answers that the key is taken. */
 async function loseNack(headers: object) {
@@ -164,7 +174,7 @@ async function loseNack(headers: object) {
 }
 
 t.test('a failure whose NACK is lost is reported at once, unless a key is about to become free', async (t) => {
-  for (const headers of [{ 'lockstep-last-delivery': 'true' }, { 'lockstep-message-key': 'k' }])
+  for (const headers of [{ 'lockstep-last-delivery': 'true' }, WITH_KEY])
     t.same((await loseNack(headers)).errors, ['broken']);
 });
 

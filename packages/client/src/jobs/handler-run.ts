@@ -277,7 +277,7 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
       // The result cannot be stored. The job fails for good, because another attempt would do the work again and fail
       // in the same way.
       const error = new StompClientError('misuse', `work: cannot store the result: ${messageOfError(cause)}`, cause);
-      job.failure = { error };
+      this.#worker.noteFailure(job, error);
       return this.fail(error, { requeue: false, error });
     }
     return this.#settle(record, 'done');

@@ -84,10 +84,10 @@ export class HandlerRuns {
         if (recorded?.isCancelled === true) return 'done';
         if (!hasStarted) return this.#giveBack(job, recorded);
         if (run?.reason && run.reason.code !== 'timeout' && run.isObserved) {
-          job.failure = { error: run.reason };
+          worker.noteFailure(job, run.reason);
           return this.#isClosing ? 'left' : outcomeOfUnfinished(job);
         }
-        if (hasFailed) job.failure = { error: result };
+        if (hasFailed) worker.noteFailure(job, result);
         const nack = hasFailed ? { requeue: attempts !== 1, error: messageOfError(result) } : null;
         if (recorded === null) return nack ?? 'done';
         const storing = nack === null ? recorded.succeed(result) : recorded.fail(result, nack);
@@ -99,7 +99,7 @@ export class HandlerRuns {
         // recorded meanwhile. In a message group, the next job takes over this job's place instead. After a lost
         // connection, the next job may be this one again, so the worker must first note that it is finished. A failed
         // job keeps its place until it is reported, unless that depends on the handler's own settlement.
-        if (job.group === undefined && !job.isStale && (!worker.awaitsReport(job) || recorded.mayBeRejecting)) {
+        if (job.group === undefined && !job.isStale && (job.failure === null || recorded.mayBeRejecting)) {
           // The handler's own transaction has been sent, and may wait long for a full queue.
           if (!recorded.mayBeRejecting) unstored = storing;
           worker.freePlace(job);
