@@ -28,13 +28,19 @@ function connect(user: string, more: Readonly<Record<string, string>> = {}): Pro
 
 let marks = 0;
 
-/** Subscribes by the same names for each user, and returns the stored messages. It acknowledges none of them. */
-async function findStored(user: string): Promise<readonly string[]> {
-  const client = await connect(user, { 'client-id': 'desk' });
+/** Subscribes by the same names for each user. */
+async function subscribe(user: string, clientId: string, topic: string): Promise<ReceiptClient> {
+  const client = await connect(user, { 'client-id': clientId });
   const headers = { ack: 'client', 'activemq.subscriptionName': 'main' };
-  await client.confirm('SUBSCRIBE', { id: '1', destination: '/topic/orders', ...headers });
+  await client.confirm('SUBSCRIBE', { id: '1', destination: topic, ...headers });
+  return client;
+}
+
+/** Subscribes, and returns the stored messages. It acknowledges none of them. */
+async function findStored(user: string, clientId = 'desk', topic = '/topic/orders'): Promise<readonly string[]> {
+  const client = await subscribe(user, clientId, topic);
   const mark = `mark ${++marks}`;
-  await client.send('/topic/orders', mark);
+  await client.send(topic, mark);
   await client.message(mark);
   await client.leave();
   return client.bodies.filter((body) => !body.startsWith('mark'));
@@ -73,4 +79,25 @@ t.test('a successor keeps the subscription in another group, also after a backup
   await run(`import ${backup}`);
   t.same(await findStored('audit'), []);
   t.same(await findStored('shop2'), ['order']);
+});
+
+t.test('a consumer is disconnected when it loses the right to a subscription', async (t) => {
+  const grant = 'permissions set /dsub/till.> read=mail --yes';
+  const revoke = 'permissions remove /dsub/till.> --yes';
+  const owner = await subscribe('web', 'till', '/topic/sales');
+  await run(grant);
+  await run(revoke);
+  t.equal(await owner.send('/topic/other', ''), 'RECEIPT', 'the owner stays');
+  await owner.leave();
+
+  await run(grant);
+  const byName = await subscribe('mail', 'till', '/topic/sales');
+  await run(revoke);
+  t.match(await byName.send('/topic/other', ''), 'it belongs to another user');
+
+  await run(grant);
+  const byQueue = await connect('mail');
+  t.equal(await byQueue.subscribe('/dsub/till.main'), 'RECEIPT');
+  await run(revoke);
+  t.match(await byQueue.send('/topic/other', ''), 'it belongs to another user');
 });

@@ -167,6 +167,8 @@ class Decision {
         return this.#needs('read', sources);
       case 'share':
         return this.#findOtherOwner() ?? this.#needs('read', origins) ?? this.#aboutPrivate();
+      case 'keepSharing':
+        return this.#aboutPrivate();
       case 'succeed': {
         // An administrator who looks into a subscription must not shut out the successor who comes later.
         const standing = this.#findStanding();

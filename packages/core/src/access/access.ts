@@ -14,6 +14,8 @@ export type Action =
   | 'watch'
   /** Consume a durable subscription that exists. */
   | 'share'
+  /** Go on consuming a durable subscription. It is the part of `share` that a private subscription adds to `read`. */
+  | 'keepSharing'
   /** Go on with a private durable subscription in the place of its owner, and keep that right when groups change. */
   | 'succeed'
   /** Use the name of this queue as `x-queue-name`. */

@@ -20,7 +20,7 @@ import { toDurableName } from '../names/durable-name.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-names.ts';
 import { planExpiries } from '../send/send-plan.ts';
-import { findDurableName, hasDurable, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
+import { findDurableName, hasDurable, planLastingChecks, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
 import { prefetchMessagesDefault, readSubscribe } from './subscribe.ts';
 import { stampOf, Subscription } from './subscription.ts';
 import { DestinationLists, listedKindOf } from '../monitoring/destination-lists.ts';
@@ -239,7 +239,7 @@ export class SubscribeHandler {
     added.isWorker = parsed.isWorker === true;
     if (parsed.firstPull !== undefined) added.lastPull = 0;
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
-    added.checks = parsed.checks;
+    added.checks = planLastingChecks(parsed);
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);

@@ -13,13 +13,28 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
   const name = options?.durableName ?? null;
   const change = name === null ? 'new' : changeOf(request, context);
   const queue = name === null || change === 'new' ? destination : durableQueueName(name);
-  const consumed = options?.browser === true ? [] : splitComposite(destination).filter(isDurableQueue);
   return [
     ...checks,
     { action: 'read', destination },
-    ...consumed.map((durable) => ({ action: 'share', destination: durable }) as const),
+    ...findConsumedDurables(request).map((durable) => ({ action: 'share', destination: durable }) as const),
     ...(change === 'new' ? [] : [{ action: change === 'none' ? 'share' : 'end', destination: queue } as const]),
     ...(stream === undefined ? [] : [{ action: 'declare', destination: queue } as const]),
+  ];
+}
+
+/** The queues of durable subscriptions that the SUBSCRIBE has as its destination, and takes messages from. */
+function findConsumedDurables({ destination, options }: ParsedSubscribe): readonly string[] {
+  return options?.browser === true ? [] : splitComposite(destination).filter(isDurableQueue);
+}
+
+/** What must hold as long as the subscription lasts, besides `read` for its destination. Undefined: nothing. */
+export function planLastingChecks(request: ParsedSubscribe): Plan | undefined {
+  const name = request.options?.durableName ?? null;
+  const durables = name === null ? findConsumedDurables(request) : [durableQueueName(name)];
+  if (durables.length === 0) return request.checks;
+  return [
+    ...(request.checks ?? []),
+    ...durables.map((destination) => ({ action: 'keepSharing', destination }) as const),
   ];
 }
 

@@ -124,7 +124,7 @@ export class Subscription {
    * does not get that message, so the next message reports the gap.
    */
   owesGap = false;
-  /** See `ParsedSubscribe.checks`. */
+  /** See `planLastingChecks`. */
   checks: Plan | undefined = undefined;
   /** The unacknowledged messages of the whole session. */
   readonly #byAckId: TransitMap<string, UnacknowledgedMessage>;
