@@ -101,3 +101,16 @@ t.test('a consumer is disconnected when it loses the right to a subscription', a
   await run(revoke);
   t.match(await byQueue.send('/topic/other', ''), 'it belongs to another user');
 });
+
+t.test('a successor goes on with a separate subscription, also after the usual one has ended', async (t) => {
+  t.same(await findStored('mail', 'till', '/topic/sales'), []);
+  await (await connect('web')).send('/topic/sales', 'sale');
+  for (const user of ['mail2', 'mail3']) await run(`users add ${user} --group mail --password secret`);
+  t.same(await findStored('mail2', 'till', '/topic/sales'), ['sale']);
+  await run('delete /dsub/till.main --force');
+  t.same(await findStored('mail3', 'till', '/topic/sales'), ['sale']);
+  t.same(await findStored('audit', 'till', '/topic/sales'), [], 'a user of another group does not');
+  await run('users add mail4 --group mail --password secret');
+  t.same(await findStored('mail4', 'till', '/topic/returns'), [], 'nor does a successor with another topic');
+  t.same(await findStored('mail', 'till', '/topic/sales'), ['sale']);
+});

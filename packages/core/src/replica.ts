@@ -318,6 +318,11 @@ export class Replica {
     return this.#state.declarations.ownersOf(queue)[0]?.login ?? null;
   }
 
+  /** The queues of the separate durable subscriptions that users have in place of this one, the oldest first. */
+  separateDurablesOf(queue: string): readonly string[] {
+    return this.#state.declarations.separateFrom(queue).map((binding) => binding.queue);
+  }
+
   /** The claims to the durable subscription of that queue, the owner's first. */
   durableClaimsOf(queue: string): readonly DurableClaim[] {
     return this.#state.declarations.ownersOf(queue).map(({ login, groups }) => ({ login, ...(groups && { groups }) }));

@@ -26,6 +26,7 @@ class EndedSessions implements BrokerPort {
   readonly scheduleDigestOf = (): null => null;
   readonly branches = null;
   readonly isAtMaster = false;
+  readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;
   readonly hasFeature = (): boolean => false;
   attach(): void {}

@@ -93,6 +93,7 @@ export class FuzzBroker implements BrokerPort {
   readonly branches = null;
   hasFeature = (): boolean => true;
   readonly isAtMaster = false;
+  readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;
 
   constructor(random: SimRandom) {

@@ -127,6 +127,8 @@ export interface BrokerPort {
    * has none.
    */
   durableChange(request: DurableRequest, clientId: string): DurableChange;
+  /** See `Replica.separateDurablesOf`. */
+  separateDurablesOf(queue: string): readonly string[];
   /** Whether messages for `/topic/A::Q` must go to that topic, and not to `/queue/A::Q`. */
   needsLiteralName(destination: string): boolean;
   /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. */

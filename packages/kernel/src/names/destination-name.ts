@@ -197,6 +197,15 @@ export function isSharedSubscription(queue: string): boolean {
   return /^\/dsub\/(?:_|~~?)\./.test(plainName(queue));
 }
 
+/**
+ * A user gets a separate durable subscription, `/dsub/NAME~USER`, if `/dsub/NAME` belongs to another user. For such a
+ * queue, returns `/dsub/NAME`; for any other, null. Escaped names have no `~`.
+ */
+export function usualQueueOf(queue: string): string | null {
+  if (!isDurableQueue(queue) || isSharedSubscription(queue) || !plainName(queue).includes('~')) return null;
+  return queue.slice(0, queue.lastIndexOf('~'));
+}
+
 /** True for a shared subscription that ends with its last consumer. */
 export function endsWithConsumers(queue: string): boolean {
   return plainName(queue).startsWith('/dsub/~~.');

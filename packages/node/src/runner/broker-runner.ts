@@ -233,6 +233,8 @@ export class BrokerRunner implements BrokerPort {
 
   readonly scheduleDigestOf: BrokerPort['scheduleDigestOf'] = (destination, name) =>
     this.#broker.replica.scheduleDigestOf(destination, name);
+  readonly separateDurablesOf: BrokerPort['separateDurablesOf'] = (queue) =>
+    this.#broker.replica.separateDurablesOf(queue);
   readonly findTemporary: BrokerPort['findTemporary'] = (destination, login) =>
     this.#broker.replica.findTemporary(destination, login);
   readonly hasFeature = (feature: Feature): boolean => this.#broker.edge.hasFeature(feature);

@@ -51,6 +51,7 @@ export class ScriptedBroker implements BrokerPort {
   readonly branches = null;
   hasFeature = (): boolean => true;
   readonly isAtMaster = false;
+  readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;
 
   policyOf(): typeof defaultPolicy {

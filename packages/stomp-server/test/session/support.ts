@@ -143,6 +143,7 @@ export class SessionBench {
   readonly branches = null;
   hasFeature = (): boolean => true;
   isAtMaster = false;
+  separateDurablesOf = (): readonly string[] => [];
   findTemporary = (): undefined => undefined;
   readonly sendStatusOf = (): null => null;
 

@@ -1,4 +1,4 @@
-import { assert, queueOfNamedSubscription, selfQualifiedName } from '@lockstep/kernel';
+import { assert, queueOfNamedSubscription, selfQualifiedName, usualQueueOf } from '@lockstep/kernel';
 
 import { declarationKey, endedTopicOf, expiryKey, streamKey } from '../../model/declaration-encoding.ts';
 import { isTopicSource } from '../../model/declarations.ts';
@@ -34,6 +34,8 @@ export class Declarations {
   /** The results of `collectedTimeToLiveMs`. */
   readonly #timesToLive = new Map<string, number>();
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
+  /** The bindings of separate durable subscriptions, by `usualQueueOf`. */
+  readonly #separate = new Map<string, Set<Stored<'binding'>>>();
   /** The bindings that `x-queue-name` has made, by `queueOfNamedSubscription`. */
   readonly #named = new Map<string, Set<Stored<'binding'>>>();
   /** Tells the master that the messages of this queue may be meant for another stream or subscription than before. */
@@ -97,6 +99,11 @@ export class Declarations {
   /** The claims to a durable subscription's queue, the owner's first. */
   ownersOf(queue: string): readonly Stored<'durable-owner'>[] {
     return [...(this.#durableOwners.get(queue) ?? [])].toSorted((one, other) => one.position - other.position);
+  }
+
+  /** The separate durable subscriptions that users have in place of this one, the oldest first. See `usualQueueOf`. */
+  separateFrom(queue: string): readonly Stored<'binding'>[] {
+    return [...(this.#separate.get(queue) ?? [])].toSorted((one, other) => one.position - other.position);
   }
 
   /** In no particular order. */
@@ -210,7 +217,7 @@ export class Declarations {
       this.#exclusive.add(stored);
       this.#exclusiveCount++;
     }
-    if (stored.kind === 'binding') this.#indexNamed(stored, addTo);
+    if (stored.kind === 'binding') this.#indexBinding(stored, addTo);
     if (stored.kind === 'temporary') this.temporaries.replace(stored.key, stored);
     this.#setCount++;
     this.#onChange(stored.queue);
@@ -234,10 +241,12 @@ export class Declarations {
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'stream') this.#streams.delete(stored.queue);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
-    if (stored.kind === 'binding') this.#indexNamed(stored, deleteFrom);
+    if (stored.kind === 'binding') this.#indexBinding(stored, deleteFrom);
   }
 
-  #indexNamed(binding: Stored<'binding'>, change: typeof addTo): void {
+  #indexBinding(binding: Stored<'binding'>, change: typeof addTo): void {
+    const usual = usualQueueOf(binding.queue);
+    if (usual !== null) change(this.#separate, usual, binding);
     const queue = queueOfNamedSubscription(binding.queue, binding.topic);
     if (queue === null) return;
     change(this.#named, queue, binding);

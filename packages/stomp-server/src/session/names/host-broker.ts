@@ -16,6 +16,7 @@ export type SessionBroker = Pick<
   | 'releaseCopies'
   | 'appliedPosition'
   | 'durableChange'
+  | 'separateDurablesOf'
   | 'needsLiteralName'
   | 'isStream'
   | 'scheduleDigestOf'
@@ -74,6 +75,10 @@ export class HostBroker implements SessionBroker {
 
   durableChange(request: DurableRequest, clientId: string): DurableChange {
     return this.#broker.durableChange({ ...request, destination: this.toCanonical(request.destination) }, clientId);
+  }
+
+  separateDurablesOf(queue: string): readonly string[] {
+    return this.#broker.separateDurablesOf(this.toCanonical(queue)).map((one) => plainName(one));
   }
 
   needsLiteralName(destination: string): boolean {

@@ -1,6 +1,6 @@
-import type { Access, DurableChange, DurableRequest, Plan } from '@lockstep/core';
+import type { Access, DurableChange, DurableRequest, Plan, SubscriptionOptions } from '@lockstep/core';
 import { splitComposite } from '@lockstep/core';
-import { allTopics, durableQueueName, isDurableQueue, isSharedSubscription } from '@lockstep/kernel';
+import { allTopics, bareName, durableQueueName, isDurableQueue, isSharedSubscription } from '@lockstep/kernel';
 
 import { privateDurableName } from '../names/durable-name.ts';
 import { FrameError } from '../frame-error.ts';
@@ -70,10 +70,32 @@ export function withDurableOwner(request: ParsedSubscribe, context: SessionConte
   const isTaken =
     (change === 'moved' || (change !== 'new' && mayBePrivate)) &&
     !context.permits(change === 'moved' ? 'end' : 'share', durableQueueName(name));
-  const durableName = isTaken && user !== null ? privateDurableName(name, user) : findDurableName(name, context);
+  const own = isTaken && user !== null ? privateDurableName(name, user) : findDurableName(name, context);
+  const mayInherit = mayBePrivate && (isTaken || change === 'new') && !hasDurable(own, context);
+  const durableName = (mayInherit ? findInheritedName(request, options, name, context) : undefined) ?? own;
   const queue = durableQueueName(durableName);
   const claim = mayBePrivate && { ownerGroups: groups, isSuccessor: context.permits('succeed', queue) };
   return { ...request, options: { ...options, durableName, owner, ...claim } };
+}
+
+/**
+ * Returns the name of another user's separate subscription to the same topics, if this user is a successor there. The
+ * second user of a password change would otherwise start with an empty subscription.
+ */
+function findInheritedName(
+  request: ParsedSubscribe,
+  options: SubscriptionOptions,
+  name: string,
+  context: SessionContext,
+): string | undefined {
+  const queue = context.broker
+    .separateDurablesOf(durableQueueName(name))
+    .find(
+      (one) =>
+        changeOf({ ...request, options: { ...options, durableName: bareName(one) } }, context) !== 'moved' &&
+        context.permits('succeed', one),
+    );
+  return queue === undefined ? undefined : bareName(queue);
 }
 
 /**
