@@ -114,3 +114,18 @@ t.test('a successor goes on with a separate subscription, also after the usual o
   t.same(await findStored('mail4', 'till', '/topic/returns'), [], 'nor does a successor with another topic');
   t.same(await findStored('mail', 'till', '/topic/sales'), ['sale']);
 });
+
+t.test('users of different groups share a subscription while its topic has sharedSubscriptions', async (t) => {
+  await run('policies set /topic/prices sharedSubscriptions=true --yes');
+  await findStored('web', 'board', '/topic/prices');
+  const web = await connect('web');
+  await web.send('/topic/prices', 'price');
+  t.same(await findStored('mail', 'board', '/topic/prices'), ['price']);
+  t.equal(await web.subscribe('/dsub/board.main', { ack: 'client' }), 'RECEIPT');
+  const mail = await subscribe('mail', 'board', '/topic/prices');
+  await run('policies set /topic/prices sharedSubscriptions=false --yes');
+  t.match(await mail.send('/topic/other', ''), 'it belongs to another user');
+  await web.leave();
+  t.same(await findStored('mail', 'board', '/topic/prices'), []);
+  t.same(await findStored('web', 'board', '/topic/prices'), ['price']);
+});
