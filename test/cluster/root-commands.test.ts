@@ -73,6 +73,9 @@ t.test('a restore from standard input leaves no copy, and the node then runs as 
   t.teardown(() => void started.child.kill('SIGKILL'));
   await started.line(/"role":"master"/);
   t.match(readFileSync(`/proc/${started.child.pid}/status`, 'utf8'), `Uid:\t${owner}\t${owner}\t${owner}`);
+  // A running node renames files while they are listed.
+  started.child.kill('SIGKILL');
+  await once(started.child, 'exit');
   t.same(listOwners(data), [owner]);
 });
 
