@@ -189,3 +189,19 @@ t.test('a consumer that acknowledges nothing after a failed branch lets no branc
   bench.client(xa('begin', 3), acks(ids, 3), xa('rollback', 3), xa('begin', 4), xa('prepare', 4));
   t.same(results(bench), ['ok', 'vote 3'], 'a consumer that has acknowledged is not suspect');
 });
+
+t.test('such a consumer is also closed if the next branch fails as one that may be replayed', async (t) => {
+  const bench = await consuming(10, reconnected);
+  bench.deliver(['1', '2']);
+  bench.client(xa('begin', 2), xa('end', 2));
+  await bench.pass(300);
+  bench.client(xa('begin'), send, xa('end'));
+  await bench.pass(300);
+  bench.client(xa('prepare'));
+  t.same(await confirm(bench, 'abandoned'), ['ok', 'ok', '100']);
+  await bench.pass(1100);
+  t.same(
+    bench.commands().map(({ kind }) => kind),
+    ['ConsumerControl', 'ConnectionError'],
+  );
+});

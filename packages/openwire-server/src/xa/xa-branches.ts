@@ -222,8 +222,9 @@ export class XaBranches {
   #findObstacle({ transaction }: OpenBranch): JmsRefusal | null {
     const obstacle = transaction.findObstacle();
     if (obstacle !== null || transaction.acknowledged.size > 0) return obstacle;
-    if (transaction.mayBeReplayed && !this.#consumers.isEmpty) return acksMayBeLost;
-    return this.#silent.findObstacle(transaction.sendingSession);
+    // This call also begins to watch a silent consumer, which may never get a further message and so a further branch.
+    const silence = this.#silent.findObstacle(transaction.sendingSession);
+    return transaction.mayBeReplayed && !this.#consumers.isEmpty ? acksMayBeLost : silence;
   }
 
   #prepare(command: CommandHead, xid: string): void {
