@@ -1,4 +1,4 @@
-/** A durable subscription keeps its messages for its owner and the owner's successors, whoever else uses its name. */
+/** A durable subscription keeps its messages for its owner and the owner's successors, even if others use its name. */
 import { join } from 'node:path';
 
 import t from 'tap';

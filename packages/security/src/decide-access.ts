@@ -170,7 +170,7 @@ class Decision {
       case 'keepSharing':
         return this.#aboutPrivate();
       case 'succeed': {
-        // An administrator who looks into a subscription must not shut out the successor who comes later.
+        // An administrator's visit to a subscription must not shut out a later successor.
         const standing = this.#findStanding();
         return standing === 'successor' || (standing === 'unknown' && !this.#isLetIn) ? null : this.#ownedByOther();
       }
@@ -264,13 +264,13 @@ class Decision {
     return this.#findStanding() !== 'stranger' || this.#isLetIn ? null : this.#ownedByOther();
   }
 
-  /** Whether the entries let the user consume the durable subscription, whoever owns it. */
+  /** Whether the entries let the user consume the durable subscription, regardless of its owner. */
   get #isLetIn(): boolean {
     return this.about('manage') === null || this.#rules.grantsSubscription(this.#who, this.#name);
   }
 
   /**
-   * How the user stands to a durable subscription. A `successor` has a claim, or every group of a user who has one, and
+   * The user's relation to a durable subscription. A `successor` has a claim, or every group of a user with one, and
    * so could also read that user's queues. `open`: it is shared, or no user owns it. `unknown`: an earlier version has
    * stored the owner without groups, and the settings do not have that user.
    */
