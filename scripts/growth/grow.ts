@@ -41,8 +41,13 @@ export type Growth = readonly [
   tenfold: Costs & Reference,
 ];
 
-/** The longest interval of a node's periodic work. */
-const idleSeconds = 10;
+/** The longest interval of a node's periodic work: the alarms check the queues at their first tick after 10 s. */
+const idleSeconds = 12;
+/**
+ * The numbers of idle intervals. The first ones include work that is left from creating the things. When messages have
+ * waited for 30 s, the alarms begin to examine their queues, and V8 takes up to another minute to compile that code.
+ */
+const idleIntervals = { untilCalm: 3, untilCompiled: 8 };
 const patienceMs = 600_000;
 
 /** One real node, in which a thing is created again and again. */
@@ -77,13 +82,10 @@ class GrowingNode {
     return { ...(await this.measureMemory()), restartMs };
   }
 
-  /**
-   * Returns the idle CPU time of each node. Only the lowest of three measurements counts, because the first intervals
-   * include work that is left from creating the things.
-   */
-  static async measureIdle(...growing: readonly GrowingNode[]): Promise<readonly number[]> {
+  /** Returns the idle CPU time of each node: the lowest of `count` intervals. */
+  static async measureIdle(count: number, ...growing: readonly GrowingNode[]): Promise<readonly number[]> {
     const nodes = growing.map((one) => one.#node);
-    const intervals = await repeat(3, () => idlePercents(nodes, idleSeconds, 'threads'));
+    const intervals = await repeat(count, () => idlePercents(nodes, idleSeconds, 'threads'));
     return nodes.map((_, i) => Math.min(...intervals.map((percents) => percents[i]!)));
   }
 
@@ -158,18 +160,18 @@ async function withGrowingNode<Result>(
   });
 }
 
-/** Takes a minute, most of it idle. `build`: see `Launch`. */
+/** Takes over two minutes, most of them idle. `build`: see `Launch`. */
 export async function measureGrowth(thing: Thing, build?: string): Promise<Growth> {
   return withGrowingNode(thing, build, async (node) => {
     const empty = await node.measureMemory();
     const usualGrowth = await node.grow(thing.usual);
-    const [usualIdle] = await GrowingNode.measureIdle(node);
+    const [usualIdle] = await GrowingNode.measureIdle(idleIntervals.untilCalm, node);
     const usual = { ...usualGrowth, idlePercent: usualIdle!, ...(await node.measureAtRest()) };
 
     const tenfoldGrowth = await node.grow(thing.usual * 10);
     const [tenfoldIdle, referenceIdle] = await withGrowingNode(thing, build, async (reference) => {
       await reference.grow(thing.usual);
-      return GrowingNode.measureIdle(node, reference);
+      return GrowingNode.measureIdle(idleIntervals.untilCompiled, node, reference);
     });
     const idle = { idlePercent: tenfoldIdle!, referenceIdlePercent: referenceIdle! };
     return [empty, usual, { ...tenfoldGrowth, ...idle, ...(await node.measureAtRest()) }];
