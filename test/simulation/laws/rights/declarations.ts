@@ -3,7 +3,7 @@ import type { Actor, LawCheck, Peer, QueueState, Scene } from '../law-check.ts';
 import { fuzzUsers } from '../run.ts';
 import type { BrokerName, Step } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
-import { policyOf } from './reference.ts';
+import { isDeadLetterQueue, policyOf } from './reference.ts';
 import type { Permission } from './reference.ts';
 import { isSameSite } from './routes.ts';
 
@@ -45,7 +45,8 @@ export function checkDeclarations(scene: Scene): LawCheck {
       !creators.has(key) &&
       !creators.has(key.replace(/\/([^/]+)::\1$/, '/$1')) &&
       name.startsWith('/queue/') &&
-      !name.includes('DLQ');
+      !name.includes('DLQ') &&
+      !scene.settingsSince(actor.broker, scene.step).some((one) => isDeadLetterQueue(one, host, name));
     if ((isNew || isStream) && !may(actor, 'create', queue)) return 'creating a queue or a stream needs `create`';
     const isEnded = old?.topic && name.startsWith('/dsub/') && old.topic !== now?.topic;
     if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)

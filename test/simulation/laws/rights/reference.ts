@@ -31,6 +31,11 @@ export function policyOf({ destinations }: Settings, host: string, name: string)
   });
 }
 
+/** Returns whether a policy of the virtual host sends dead letters to this queue. */
+export function isDeadLetterQueue({ destinations }: Settings, host: string, name: string): boolean {
+  return entriesOf(destinations, host).some(({ deadLetterQueue }) => deadLetterQueue === name);
+}
+
 /** What one revision of the settings grants to a user. */
 export class Rights {
   readonly #settings: Settings;

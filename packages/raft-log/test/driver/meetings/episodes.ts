@@ -234,7 +234,7 @@ async function rehearse(fleet: Fleet): Promise<void> {
   if (!isClosed())
     await addAtRehearsal(
       fleet,
-      fleet.members.find((name) => name !== node)!,
+      fleet.holders.find((name) => name !== node)!,
     );
   fleet.stop(rehearsalMachine);
 }
