@@ -45,8 +45,7 @@ export function checkDeclarations(scene: Scene): LawCheck {
       !creators.has(key) &&
       !creators.has(key.replace(/\/([^/]+)::\1$/, '/$1')) &&
       name.startsWith('/queue/') &&
-      !name.includes('DLQ') &&
-      !scene.settingsSince(actor.broker, scene.step).some((one) => isDeadLetterQueue(one, host, name));
+      !name.includes('DLQ');
     if ((isNew || isStream) && !may(actor, 'create', queue)) return 'creating a queue or a stream needs `create`';
     const isEnded = old?.topic && name.startsWith('/dsub/') && old.topic !== now?.topic;
     if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)
@@ -90,8 +89,11 @@ export function checkDeclarations(scene: Scene): LawCheck {
           const isJudged =
             isActors && (old === undefined || kinds.length > 0) && /^\/(?:queue|dsub)\//.test(queue.name);
           const isMessage = step.kind === 'frame' || (step.kind === 'request' && step.route.endsWith('/messages'));
-          const isFetched = old === undefined && kinds.length === 0 && fetchesOverLink(scene, step, broker, queue);
-          const rule = isJudged && isMessage && !isFetched ? findBrokenRule(actor, key, old, now) : null;
+          const isByBroker =
+            old === undefined &&
+            kinds.length === 0 &&
+            (fetchesOverLink(scene, step, broker, queue) || rejectsInto(scene, step, broker, queue));
+          const rule = isJudged && isMessage && !isByBroker ? findBrokenRule(actor, key, old, now) : null;
           const isPermitted = (one: Sender): boolean => isSameSite(one, actor!) && !findBrokenRule(one, key, old, now);
           const isExcused = rule === null || waiting.some(isPermitted);
           if (old === undefined || old.topic !== (now ?? old).topic) creators.set(key, isActors ? actor.user : null);
@@ -121,4 +123,10 @@ function fetchesOverLink(scene: Scene, step: Step, broker: BrokerName, { name }:
 function changedKinds(old: QueueState | undefined, now: QueueState | undefined): readonly string[] {
   const kinds = Object.keys({ ...old?.declared, ...now?.declared });
   return kinds.filter((kind) => old?.declared[kind] !== now?.declared[kind]);
+}
+
+/** Returns whether the step is a NACK, and a policy sends dead letters to the queue. The broker then creates it. */
+function rejectsInto(scene: Scene, step: Step, broker: BrokerName, { host, name }: QueueState): boolean {
+  if (step.kind !== 'frame' || step.command !== 'NACK') return false;
+  return scene.settingsSince(broker, scene.step).some((one) => isDeadLetterQueue(one, host, name));
 }
