@@ -1,3 +1,5 @@
+import { constants, PerformanceObserver } from 'node:perf_hooks';
+import type { NodeGCPerformanceDetail, PerformanceEntry } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
@@ -17,7 +19,6 @@ export class GarbageCollector {
   #percent = 0;
   #isYoungFixed = false;
   #gc: Collect | null = null;
-  readonly #callbacks = new FinalizationRegistry<() => void>((callback) => callback());
 
   constructor(cores: number) {
     // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
@@ -62,10 +63,16 @@ export class GarbageCollector {
 
   /** Frees the garbage in short steps, between which the thread goes on. */
   collectInSteps(onCollected: () => void): void {
-    this.#callbacks.register({}, () => {
+    const startMs = performance.now();
+    // A `FinalizationRegistry` cannot report the end, because Node.js 26 also calls it after a minor collection.
+    const observer = new PerformanceObserver((list) => {
+      if (!list.getEntries().some((entry) => entry.startTime >= startMs && isFullCollection(entry))) return;
+      observer.disconnect();
+      // This waits for the buffers, as in `collect`.
       this.#collect({ type: 'minor' });
       onCollected();
     });
+    observer.observe({ type: 'gc' });
     // With this flag, any minor collection starts a full one. Node.js has no function for that.
     setFlagsFromString('--stress-incremental-marking');
     this.#collect({ type: 'minor' });
@@ -90,4 +97,9 @@ export function growthPercent(liveBytes: number, roomBytes: number): number {
   if (liveBytes >= headroomBytes && roomBytes >= (ownGrowthMax - 1) * liveBytes) return 0;
   const growthBytes = Math.min(roomBytes, Math.max(headroomBytes, liveBytes));
   return Math.max(10, Math.min(1000, 10 * Math.round((10 * growthBytes) / liveBytes)));
+}
+
+function isFullCollection(entry: PerformanceEntry): boolean {
+  const { detail } = entry as PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
+  return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

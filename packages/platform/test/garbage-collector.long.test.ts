@@ -1,8 +1,12 @@
 import { spawnSync } from 'node:child_process';
+import { constants, PerformanceObserver } from 'node:perf_hooks';
+import type { NodeGCPerformanceDetail, PerformanceEntry } from 'node:perf_hooks';
 
 import t from 'tap';
 
 import { GarbageCollector, growthPercent } from '../src/garbage-collector.ts';
+
+type CollectionEntry = PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
 
 const mebibyte = 1024 * 1024;
 
@@ -21,14 +25,18 @@ t.test('a heap grows no further than the memory has room', async (t) => {
   t.equal(growthPercent(1000 * mebibyte, -mebibyte), 10);
 });
 
+function collectInSteps(collector: GarbageCollector): Promise<void> {
+  return new Promise((resolve) => collector.collectInSteps(resolve));
+}
+
+// The report of a collection does not keep the process alive.
+const { port1 } = new MessageChannel();
+port1.on('message', () => {});
+t.teardown(() => port1.close());
+
 t.test('both kinds of collection free buffers', async (t) => {
   const collector = new GarbageCollector(8);
-  const inSteps = (): Promise<void> => new Promise((resolve) => collector.collectInSteps(resolve));
-  // The callback of a collection does not keep the process alive.
-  const { port1 } = new MessageChannel();
-  port1.on('message', () => {});
-  t.teardown(() => port1.close());
-  for (const collect of [async () => collector.collect(), inSteps]) {
+  for (const collect of [async () => collector.collect(), () => collectInSteps(collector)]) {
     const kept = [Buffer.alloc(200 * mebibyte)];
     for (let i = 0; i < 2; i++) collector.collect();
     const before = process.memoryUsage().arrayBuffers;
@@ -36,6 +44,26 @@ t.test('both kinds of collection free buffers', async (t) => {
     await collect();
     t.ok(before - process.memoryUsage().arrayBuffers > 190 * mebibyte);
   }
+});
+
+t.test('a collection in steps is not cut short by one that blocks', async (t) => {
+  const collector = new GarbageCollector(8);
+  // With this many live objects, the collection takes many steps.
+  const kept = Array.from({ length: 500_000 }, (_, number) => ({ inner: { number } }));
+  t.teardown(() => void kept.pop());
+  collector.collect();
+  const startMs = performance.now();
+  const fullCollection = new Promise<NodeGCPerformanceDetail>((resolve) => {
+    const observer = new PerformanceObserver((list) => {
+      for (const { startTime, detail } of list.getEntries() as CollectionEntry[])
+        if (startTime >= startMs && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR) resolve(detail);
+    });
+    observer.observe({ type: 'gc' });
+    t.teardown(() => observer.disconnect());
+  });
+  await collectInSteps(collector);
+  const { flags } = await fullCollection;
+  t.equal(flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED, 0, 'V8 has ended the collection by itself');
 });
 
 t.test('a process survives collections that free nothing just below the last step of pressure', async (t) => {
