@@ -85,6 +85,18 @@ t.test('a message can return to a broker on its path after a delay, which grows 
   t.end();
 });
 
+t.test('a message does not wait for a time of arrival that lies in the future', (t) => {
+  const there = routes([x], { x: { path: ['b'] } });
+  t.match(there.routeQueueMessage({ ...message, path: ['e'], arrivedMs: 31_000 }, x, 1000), { link: 'x' });
+  t.match(there.routeQueueMessage({ ...message, path: ['b'], arrivedMs: 901_000 }, x, 1000), { link: 'x' });
+  t.equal(
+    there.routeQueueMessage({ ...message, path: ['b'], arrivedMs: 1050 }, x, 1000),
+    1150,
+    'a small difference between two masters does not end the delay of a return',
+  );
+  t.end();
+});
+
 t.test('a static link gets messages without demand, except those that came from its remote broker', (t) => {
   const fixed = link('x', 'b', 0, { isStatic: () => true });
   t.same(routes([fixed], {}).routeQueueMessage(message, fixed, 1000), { link: 'x', creditKey: null });

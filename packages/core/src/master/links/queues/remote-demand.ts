@@ -8,8 +8,6 @@ import { unaddressed } from '../protocol/held-lanes.ts';
 import type { Link } from '../protocol/link.ts';
 import type { ChosenLinkCredit, MessageRouter, OfferedMessage } from '../routing/message-router.ts';
 
-/** Greatest difference expected between the clocks of two masters. */
-const clockDifferenceMsMax = 60_000;
 /**
  * The distance of a link that takes a queue without demand (`static`). It exceeds that of any demand, so the link gets
  * only what no consumer has capacity for.
@@ -220,11 +218,8 @@ export class RemoteDemand {
     const link = this.#parts.links.get(name);
     const nowMs = this.#parts.now();
     if (link?.window.isOpen !== true) return null;
-    // An arrival time far in the future means that the broker's clock has been set back since. Such a message counts as
-    // old.
-    const offered = message.arrivedMs > nowMs + clockDifferenceMsMax ? { ...message, arrivedMs: -Infinity } : message;
     this.#lastServed.set(name, message.destination);
-    return this.#parts.router.routeQueueMessage(offered, link, nowMs);
+    return this.#parts.router.routeQueueMessage(message, link, nowMs);
   }
 
   /** True if a consumer behind the link selects the message, so that the link takes it as soon as it has credit. */

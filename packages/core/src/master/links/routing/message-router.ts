@@ -6,6 +6,9 @@ import type { LinkDropCause } from '../../../model/topic-drops.ts';
 import { isPresence, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
+/** Greatest difference expected between the clocks of two masters. */
+const clockDifferenceMsMax = 60_000;
+
 /** A queue's message that the dispatcher offers to a link. */
 export interface OfferedMessage {
   readonly destination: string;
@@ -131,7 +134,7 @@ export class MessageRouter {
         best = { creditKey: route.destination, hops, capacity };
     }
     if (best !== null) {
-      const allowedMs = this.earliestReturnMs(message, link.peer);
+      const allowedMs = this.earliestReturnMs(message, link.peer, nowMs);
       return allowedMs > nowMs ? allowedMs : { link: link.name, creditKey: best.creditKey };
     }
     // With static links in both directions, a message that could return would move back and forth forever.
@@ -192,9 +195,11 @@ export class MessageRouter {
    * When a message may go to that broker, even if it has been there. The time is always finite: a message that could
    * never return would be stuck.
    */
-  earliestReturnMs({ path, arrivedMs }: RoutedMessage, peer: string): number {
+  earliestReturnMs({ path, arrivedMs }: RoutedMessage, peer: string, nowMs: number): number {
     const visits = path.filter((broker) => broker === peer).length;
-    if (visits === 0) return arrivedMs;
+    if (visits === 0) return nowMs;
+    // An arrival far in the future means that the broker's time has moved back since. Such a message counts as old.
+    if (arrivedMs > nowMs + clockDifferenceMsMax) return nowMs;
     return arrivedMs + Math.min(this.#replayDelay.ms * 2 ** (visits - 1), this.#replayDelay.msMax);
   }
 

@@ -425,7 +425,7 @@ export class ForwardReader {
     }
     if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';
     // A message waits for a while before it returns to a broker that it has passed.
-    const allowedMs = router.earliestReturnMs(message, link.peer);
+    const allowedMs = router.earliestReturnMs(message, link.peer, this.#nowMs);
     if (allowedMs <= this.#nowMs) return 'send';
     this.#dueMs = Math.min(this.#dueMs, allowedMs);
     return 'wait';
