@@ -1,4 +1,5 @@
 /** Lets a month pass in the middle of a simulated run, to find timers and counters that overflow. */
+import type { BrokerNode } from '@lockstep/node';
 import type { SimRandom } from '@lockstep/testkit';
 
 import type { FeatureName } from './features/names.ts';
@@ -27,14 +28,20 @@ export function drawAge(random: SimRandom, seed: number, features: readonly Feat
 }
 
 /**
+ * A connection counts as blocked only after a while. Until then, `parkedBytes` has its waiting frames, unless the node
+ * has no master and reads nothing.
+ */
+function mayHoldFrames({ producers, broker }: BrokerNode): boolean {
+  return producers.connections > 0 || producers.parkedBytes > 0 || !broker.edge.isAccepting;
+}
+
+/**
  * Lets a month pass in an instant, while all processes run and all clients stay connected. Both clocks of each machine
- * move on, and so does the master's count of deliveries. While a node holds back a producer's frame, the month is
+ * move on, and so does the master's count of deliveries. While a node may hold back a producer's frame, the month is
  * postponed, because that frame would rightly time out.
  */
 export function letAgePass(cluster: SimCluster): void {
-  // A connection counts as blocked only after a while, but `parkedBytes` has its waiting frames at once.
-  const producers = cluster.nodes.flatMap(({ node }) => node?.producers ?? []);
-  if (producers.some(({ connections, parkedBytes }) => connections > 0 || parkedBytes > 0)) {
+  if (cluster.nodes.some(({ node }) => node !== null && mayHoldFrames(node))) {
     cluster.world.simulation.schedule(retryMs, 'age', null, () => letAgePass(cluster));
     return;
   }
