@@ -1,6 +1,10 @@
+import type { GarbageCollector } from './garbage-collector.ts';
+
 const mebibyte = 1024 * 1024;
 /** Half of the growth at which V8 starts a full collection. */
 const garbageBytesMax = 32 * mebibyte;
+/** The collection for a large heap comes a turn later, so it is requested earlier. */
+const largeHeapGarbageBytesMax = 24 * mebibyte;
 /** Sockets and disks fill buffers at most this fast, so the next look can wait until they may have reached the limit. */
 const bytesPerMsMax = 4 * mebibyte;
 const waitMsMin = 2;
@@ -8,7 +12,7 @@ const waitMsMin = 2;
 export interface BufferWatchPorts {
   /** The memory of all buffers, garbage included. */
   readonly bufferBytes: () => number;
-  readonly collectYoung: () => void;
+  readonly collector: Pick<GarbageCollector, 'collectYoung' | 'collectYoungSoon'>;
 }
 
 /**
@@ -31,15 +35,19 @@ export class BufferWatch {
     this.#ports = ports;
   }
 
-  /** Call it in each turn of the event loop, with the time of a monotonic clock. */
-  check(nowMs: number): void {
+  /**
+   * Call it in each turn of the event loop, with the time of a monotonic clock. `isHeapLarge`: a full collection in one
+   * pause would take too long, so no minor collection may cut it short.
+   */
+  check(nowMs: number, isHeapLarge: boolean): void {
     if (nowMs < this.#nextLookMs) return;
     const bytes = this.#ports.bufferBytes();
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
-    const roomBytes = garbageBytesMax - (bytes - this.#lowestBytes);
+    const roomBytes = (isHeapLarge ? largeHeapGarbageBytesMax : garbageBytesMax) - (bytes - this.#lowestBytes);
     this.#nextLookMs = nowMs + Math.max(waitMsMin, roomBytes / bytesPerMsMax);
     if (roomBytes > 0) return;
-    this.#ports.collectYoung();
+    if (isHeapLarge) this.#ports.collector.collectYoungSoon();
+    else this.#ports.collector.collectYoung();
     this.#lowestBytes = this.#ports.bufferBytes();
   }
 }

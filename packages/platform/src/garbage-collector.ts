@@ -1,7 +1,7 @@
-import { constants, PerformanceObserver } from 'node:perf_hooks';
-import type { NodeGCPerformanceDetail, PerformanceEntry } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+
+import { FullCollections } from './full-collections.ts';
 
 const mebibyte = 1024 * 1024;
 /**
@@ -19,6 +19,7 @@ export class GarbageCollector {
   #percent = 0;
   #isYoungFixed = false;
   #gc: Collect | null = null;
+  readonly #fullCollections = new FullCollections();
 
   constructor(cores: number) {
     // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
@@ -56,23 +57,30 @@ export class GarbageCollector {
     this.#collect({ type: 'minor' });
   }
 
-  /** Frees the garbage of the young generation, which usually takes less than a millisecond. */
+  /**
+   * Frees the garbage of the young generation, which usually takes less than a millisecond. But if a full collection is
+   * running, Node.js 24 and later finish all its remaining steps in one pause.
+   */
   collectYoung(): void {
     this.#collect({ type: 'minor' });
   }
 
+  /** Calls `collectYoung` as soon as it is known that no full collection is running. If one is, nothing happens. */
+  collectYoungSoon(): void {
+    setImmediate(() => {
+      if (!this.#fullCollections.isRunning()) this.collectYoung();
+    });
+  }
+
   /** Frees the garbage in short steps, between which the thread goes on. */
   collectInSteps(onCollected: () => void): void {
-    const startMs = performance.now();
-    // A `FinalizationRegistry` cannot report the end, because Node.js 26 also calls it after a minor collection.
-    const observer = new PerformanceObserver((list) => {
-      if (!list.getEntries().some((entry) => entry.startTime >= startMs && isFullCollection(entry))) return;
-      observer.disconnect();
-      // This waits for the buffers, as in `collect`.
-      this.#collect({ type: 'minor' });
+    const isRunning = this.#fullCollections.isRunning();
+    this.#fullCollections.callAtEnd(() => {
+      // This waits for the buffers, as in `collect`. The start of another full collection has done so too.
+      if (!this.#fullCollections.isRunning()) this.collectYoung();
       onCollected();
     });
-    observer.observe({ type: 'gc' });
+    if (isRunning) return;
     // With this flag, any minor collection starts a full one. Node.js has no function for that.
     setFlagsFromString('--stress-incremental-marking');
     this.#collect({ type: 'minor' });
@@ -97,9 +105,4 @@ export function growthPercent(liveBytes: number, roomBytes: number): number {
   if (liveBytes >= headroomBytes && roomBytes >= (ownGrowthMax - 1) * liveBytes) return 0;
   const growthBytes = Math.min(roomBytes, Math.max(headroomBytes, liveBytes));
   return Math.max(10, Math.min(1000, 10 * Math.round((10 * growthBytes) / liveBytes)));
-}
-
-function isFullCollection(entry: PerformanceEntry): boolean {
-  const { detail } = entry as PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
-  return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

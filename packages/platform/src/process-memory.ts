@@ -96,7 +96,7 @@ export class ProcessMemory implements MemoryGauge {
    */
   static start(budgetBytes: number, limit: MemoryAmount, collector: GarbageCollector): ProcessMemory {
     const monotonicMs = (): number => performance.now();
-    const buffers = new BufferWatch({ bufferBytes, collectYoung: () => collector.collectYoung() });
+    const buffers = new BufferWatch({ bufferBytes, collector });
     const ports = { collector, buffers, monotonicMs, sample, residentBytes, socketBytes: socketBytesOfGroup };
     const gauge = new ProcessMemory(budgetBytes, limit, ports);
     const watch = (): void => {
@@ -114,7 +114,7 @@ export class ProcessMemory implements MemoryGauge {
 
   read(unseen: MemoryAmount): MemoryReading {
     const nowMs = this.#ports.monotonicMs();
-    this.#ports.buffers.check(nowMs);
+    this.#ports.buffers.check(nowMs, this.#isHeapLarge);
     if (nowMs < this.#nextSampleMs) return this.#reading;
     this.#unseen = unseen;
     const used = this.#ports.sample();
@@ -139,6 +139,10 @@ export class ProcessMemory implements MemoryGauge {
     const bytes = this.#ports.socketBytes();
     if (bytes < socketShare * this.#budgetBytes) return 0;
     return bytes + this.#ports.residentBytes() >= residentShare * this.#budgetBytes ? bytes : 0;
+  }
+
+  get #isHeapLarge(): boolean {
+    return this.#collected.heapBytes >= blockingHeapBytesMax;
   }
 
   #shareOf(used: MemoryAmount): number {
@@ -169,7 +173,7 @@ export class ProcessMemory implements MemoryGauge {
   #measure(used: MemoryAmount, isResidentHigh: boolean, startMs: number): void {
     const { collector } = this.#ports;
     const isUrgent = this.#shareOf(used) >= 1;
-    if (isUrgent || this.#collected.heapBytes < blockingHeapBytesMax) {
+    if (isUrgent || !this.#isHeapLarge) {
       collector.collect();
       return this.#takeReading(isResidentHigh, startMs);
     }

@@ -25,6 +25,10 @@ t.test('a heap grows no further than the memory has room', async (t) => {
   t.equal(growthPercent(1000 * mebibyte, -mebibyte), 10);
 });
 
+function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
+
 function collectInSteps(collector: GarbageCollector): Promise<void> {
   return new Promise((resolve) => collector.collectInSteps(resolve));
 }
@@ -39,6 +43,8 @@ t.test('both kinds of collection free buffers', async (t) => {
   for (const collect of [async () => collector.collect(), () => collectInSteps(collector)]) {
     const kept = [Buffer.alloc(200 * mebibyte)];
     for (let i = 0; i < 2; i++) collector.collect();
+    // Node.js reports these collections in the next turn.
+    await nextTurn();
     const before = process.memoryUsage().arrayBuffers;
     kept.pop();
     await collect();
@@ -46,12 +52,13 @@ t.test('both kinds of collection free buffers', async (t) => {
   }
 });
 
-t.test('a collection in steps is not cut short by one that blocks', async (t) => {
+t.test('a collection in steps is not cut short by a minor one, or by a second request', async (t) => {
   const collector = new GarbageCollector(8);
   // With this many live objects, the collection takes many steps.
   const kept = Array.from({ length: 500_000 }, (_, number) => ({ inner: { number } }));
   t.teardown(() => void kept.pop());
   collector.collect();
+  await nextTurn();
   const startMs = performance.now();
   const fullCollection = new Promise<NodeGCPerformanceDetail>((resolve) => {
     const observer = new PerformanceObserver((list) => {
@@ -61,9 +68,24 @@ t.test('a collection in steps is not cut short by one that blocks', async (t) =>
     observer.observe({ type: 'gc' });
     t.teardown(() => observer.disconnect());
   });
-  await collectInSteps(collector);
+  const ended = collectInSteps(collector);
+  collector.collectYoungSoon();
+  await nextTurn();
+  await Promise.all([ended, collectInSteps(collector)]);
   const { flags } = await fullCollection;
   t.equal(flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED, 0, 'V8 has ended the collection by itself');
+});
+
+t.test('a minor collection that is requested for the next turn frees young buffers', async (t) => {
+  // With two cores, V8 frees the buffers at once.
+  const collector = new GarbageCollector(2);
+  collector.collect();
+  const kept = [Buffer.alloc(mebibyte)];
+  const before = process.memoryUsage().arrayBuffers;
+  kept.pop();
+  collector.collectYoungSoon();
+  await nextTurn();
+  t.ok(before - process.memoryUsage().arrayBuffers > mebibyte / 2);
 });
 
 t.test('a process survives collections that free nothing just below the last step of pressure', async (t) => {
