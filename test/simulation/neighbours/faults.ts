@@ -13,7 +13,8 @@ export const periodMs = 15_000;
 /** Released, intended behaviour that slows a neighbour. `explain` must give its reason. */
 export interface Exception {
   readonly name: string;
-  readonly appliesTo: (route: Route) => boolean;
+  /** `keepsReplying`: the route's workers send their replies at the pace that is due. */
+  readonly appliesTo: (route: Route, keepsReplying: boolean) => boolean;
   /** The question to `explain`. Default: the route's destination, at its sender's broker. */
   readonly broker?: string;
   readonly subject?: string;
@@ -293,14 +294,17 @@ const transitWaits: readonly Exception[] = [
 ];
 
 /**
- * The hub's topics share the queue for a branch. Which of their messages the queue removes depends only on their age.
+ * The hub's topics and replies share the queue for a branch. Which of their messages the queue removes depends only on
+ * their age.
  */
 const dropsOldest: Exception = {
-  name: 'with drop-oldest, a full forward queue removes the messages of all topics',
-  appliesTo: ({ flow, receiver }) =>
-    flow.destination.startsWith('/topic/') &&
-    flow.sender.broker === hub &&
-    receiver.programs[0]!.broker === faultyBranch,
+  name: 'with drop-oldest, a full forward queue removes the messages of all topics, and replies',
+  appliesTo({ flow, receiver }, keepsReplying) {
+    const [from, to] = [flow.sender.broker, receiver.programs[0]!.broker];
+    if (flow.destination.startsWith('/topic/')) return from === hub && to === faultyBranch;
+    return flow.wantsReplies && keepsReplying && from === faultyBranch && to === hub;
+  },
+  broker: hub,
   subject: `/forward/${faultyBranch}`,
   reasons: ['destroyed'],
 };

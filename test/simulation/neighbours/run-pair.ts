@@ -71,9 +71,10 @@ class Comparison {
     for (const [i, route] of this.#routes.entries()) {
       const due = Math.floor((calm[i]! * (fault.competes?.(route) === true ? share : 1)) / 2);
       if (fault.isOwn(route) || faulty[i]! >= due) continue;
-      if (replied[i]! >= due && this.#repliesWaitInOrder(run, route)) continue;
+      const keepsReplying = replied[i]! >= due;
+      if (keepsReplying && this.#repliesWaitInOrder(run, route)) continue;
       const finding = `${nameRoute(route)} handled ${faulty[i]} messages in period ${period}, ${calm[i]} when calm, and ${due} were due`;
-      await this.#excuse(run, route, finding);
+      await this.#excuse(run, route, keepsReplying, finding);
     }
   }
 
@@ -94,8 +95,8 @@ class Comparison {
     return sharesQueue && this.#fault.competes?.(route) === true && !run.hasOvertakenReply(route);
   }
 
-  async #excuse(run: TeamRun, route: Route, finding: string): Promise<void> {
-    const exception = this.#fault.exceptions?.find(({ appliesTo }) => appliesTo(route));
+  async #excuse(run: TeamRun, route: Route, keepsReplying: boolean, finding: string): Promise<void> {
+    const exception = this.#fault.exceptions?.find(({ appliesTo }) => appliesTo(route, keepsReplying));
     const { broker = route.flow.sender.broker, subject = route.flow.destination } = exception ?? {};
     const { reasons } = await run.explain(broker, subject);
     const answer = `explain ${subject} at ${broker}: ${reasons.map(({ code, text }) => `[${code}] ${text}`).join(' ')}`;
