@@ -23,6 +23,7 @@ export const releasedCommits = {
   '0.8.0': 'b623337f42b5a2d153a8c6c61a670137562a946b',
   '0.9.0': '09eaa9cafdf56c115a715c5cb2083caf3e87c3cf',
   '0.10.0': '82801cc94aa8e4a5f874b18f8f025f62446cb45c',
+  '0.11.0': '6e31e6c448e87a7ebf0e98f4fed95f7bafb4c89a',
 } as const;
 
 export type ReleasedVersion = keyof typeof releasedCommits;

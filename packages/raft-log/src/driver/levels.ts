@@ -14,7 +14,7 @@ export interface FeatureLevelRange {
 export const configurationLevel = 2;
 
 /** The levels that this program supports. */
-export const supportedLevels: FeatureLevelRange = { min: 10, max: 11 };
+export const supportedLevels: FeatureLevelRange = { min: 10, max: 12 };
 
 /** This program's levels up to `cap`, as an older program would announce them; null: all. */
 export function capLevels(cap: number | null): FeatureLevelRange {
