@@ -12,9 +12,10 @@ verifyDepsBeforeRun: install
 allowBuilds:
   msgpackr-extract: false
 
-overrides:
-  # fastify's test client asks for cookie 2, which wants Node 22; it uses nothing that 1.1 lacks.
-  light-my-request>cookie: ^1.1.1
+# Libraries that are held below their latest release, each with its reason.
+catalog:
+  # @opentelemetry/sdk-trace-node accepts only versions below 1.10.
+  '@opentelemetry/api': ~1.9.1
 
 # The tools of the repository's scripts. They are no devDependencies of the root, because npm installs those to build the package from git.
 publicHoistPattern:

@@ -46,7 +46,7 @@ function answer(head: string, socket: Socket): void {
 
 const server = createServer({ noDelay: true }, (socket) => {
   let rest: Buffer = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     rest = relay(rest.length === 0 ? chunk : Buffer.concat([rest, chunk]), socket);
   });
   // Load processes end without a DISCONNECT.

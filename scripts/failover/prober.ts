@@ -64,7 +64,7 @@ export class Prober {
         }),
       );
     });
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       parser.feed(chunk);
       for (let frame = parser.next(); frame !== null; frame = parser.next()) {
         if (frame.command === 'CONNECTED') {

@@ -129,7 +129,7 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
       ...shared,
       input,
       external: (id) => !id.startsWith('.') && !isAbsolute(id) && !(id in shared.resolve.alias),
-      plugins: [checkedOptions, dts({ oxc: true, sourcemap: false, tsconfig }), declarationsOnly],
+      plugins: [checkedOptions, dts({ generator: 'oxc', sourcemap: false, tsconfig }), declarationsOnly],
       output: { dir: folder },
     },
   ];

@@ -327,7 +327,7 @@ function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
     const compilerOptions = {
       strict: true,
       module: 'nodenext',
-      target: 'es2023',
+      target: 'esnext',
       noEmit: true,
       allowImportingTsExtensions: true,
     };

@@ -115,7 +115,7 @@ t.test('pure projects compile without the types of Node.js and the DOM', (t) => 
   for (const project of pureProjects) {
     const { compilerOptions = {} } = read<Project>(`packages/${project}/tsconfig.json`);
     t.same(compilerOptions.types ?? base.compilerOptions?.types, [], `types of ${project}`);
-    t.same(compilerOptions.lib ?? base.compilerOptions?.lib, ['es2023'], `lib of ${project}`);
+    t.same(compilerOptions.lib ?? base.compilerOptions?.lib, ['esnext'], `lib of ${project}`);
   }
   t.end();
 });

@@ -267,6 +267,10 @@ export function makeProgram(startNode?: StartNode): Command {
     .helpOption('-h, --help', 'print this help')
     .addHelpText('after', '\nExit codes: 0 success, 1 failure, 2 invalid usage or configuration, 3 broker unreachable.')
     .showHelpAfterError('(`lockstep --help` lists the commands, `lockstep COMMAND --help` their options)')
+    // commander would repeat all arguments if there are too many, and one of them may be a password.
+    .configureOutput({
+      outputError: (text, write) => write(text.replace(/(?<=^error: too many .*? got \d+): .*/s, '.\n')),
+    })
     .exitOverride();
   addStart(program, startNode);
   addClusterCommands(program);

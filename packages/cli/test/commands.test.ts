@@ -59,6 +59,7 @@ t.test('wrong usage causes exit code 2 and an explanation', async (t) => {
     [['sned'], /unknown command 'sned'\n.*Did you mean send/s],
     [['start', '--bogus'], /unknown option '--bogus'/],
     [['start', 'x'], /too many arguments/],
+    [['users', 'add', 'alice', 'her-password'], /^error: too many arguments .* but got 2\.\n\(`lockstep --help`/],
     [['start', '--ws', '70000'], /^--ws: listeners\.0\.ws: '70000': must be \[HOST:\]PORT/m],
     [
       ['start', '--config', '/nowhere.yaml'],

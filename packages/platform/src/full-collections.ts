@@ -1,7 +1,7 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks';
-import type { NodeGCPerformanceDetail, PerformanceEntry } from 'node:perf_hooks';
+import type { PerformanceEntry } from 'node:perf_hooks';
 
-type CollectionEntry = PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
+type CollectionEntry = PerformanceEntry & { readonly detail: { readonly kind: number } };
 
 /**
  * Follows V8's full collections, which usually run in short steps. Node.js reports the start and the end of each

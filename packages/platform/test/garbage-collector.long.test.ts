@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { constants, PerformanceObserver } from 'node:perf_hooks';
-import type { NodeGCPerformanceDetail, PerformanceEntry } from 'node:perf_hooks';
+import type { PerformanceEntry } from 'node:perf_hooks';
 
 import t from 'tap';
 
 import { GarbageCollector, growthPercent } from '../src/garbage-collector.ts';
 
-type CollectionEntry = PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
+type CollectionEntry = PerformanceEntry & { readonly detail: { readonly kind: number; readonly flags: number } };
 
 const mebibyte = 1024 * 1024;
 
@@ -60,7 +60,7 @@ t.test('a collection in steps is not cut short by a minor one, or by a second re
   collector.collect();
   await nextTurn();
   const startMs = performance.now();
-  const fullCollection = new Promise<NodeGCPerformanceDetail>((resolve) => {
+  const fullCollection = new Promise<CollectionEntry['detail']>((resolve) => {
     const observer = new PerformanceObserver((list) => {
       for (const { startTime, detail } of list.getEntries() as CollectionEntry[])
         if (startTime >= startMs && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR) resolve(detail);

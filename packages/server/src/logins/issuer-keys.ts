@@ -85,9 +85,11 @@ class KeysFetch {
     if (proxy === null) return { ...(await connectionOptions(url, this.#settings, lookups)), agent: false };
     const tls = await tlsOptions(hostOfUrl(url), this.#settings.ca);
     const tunnel = await openTunnel(proxy, url, this.#settings, lookups, this.#keep);
-    // The tunnel is wrapped in a plain stream. Node.js 24 sends no request on a TCP socket with unread bytes, and a
+    // The tunnel is wrapped in a plain stream. Node.js sends no request on a TCP socket with unread bytes, and a
     // nearby issuer may already have answered the TLS hello.
-    const socket = this.#keep(Duplex.from({ readable: tunnel, writable: tunnel }).on('error', () => {}));
+    // The types of Node.js lack this documented form of the argument.
+    const ends = { readable: tunnel, writable: tunnel } as unknown as Duplex;
+    const socket = this.#keep(Duplex.from(ends).on('error', () => {}));
     return { createConnection: () => this.#keep(connect({ ...tls, socket })), defaultPort: 443 };
   }
 

@@ -2,8 +2,17 @@ import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 
-import { Client, Control, Filter, PagedResultsControl, ResultCodeError, SearchRequest, StatusCodeParser } from 'ldapts';
-import type { BerReader, BerWriter, DN, SearchResponse } from 'ldapts';
+import {
+  Client,
+  Filter,
+  PagedResultsControl,
+  PasswordPolicyControl,
+  PasswordPolicyError,
+  ResultCodeError,
+  SearchRequest,
+  StatusCodeParser,
+} from 'ldapts';
+import type { BerWriter, Control, DN, SearchResponse } from 'ldapts';
 
 import type { HostLookups } from '@lockstep/client/connection';
 import { isLoopback } from '@lockstep/kernel';
@@ -61,6 +70,12 @@ export const accountDisabled = 'the account is disabled';
 export const accountExpired = 'the account has expired';
 const passwordExpired = 'the password has expired';
 
+/** By the server's answer to the control for password policies (draft-behera-ldap-password-policy §6). */
+const policyStates: ReadonlyMap<number | undefined, string> = new Map([
+  [PasswordPolicyError.PasswordExpired, passwordExpired],
+  [PasswordPolicyError.AccountLocked, accountLocked],
+]);
+
 /** By the server's message: the codes of Active Directory, and the texts of 389 Directory Server. */
 const accountStates: readonly (readonly [RegExp, string])[] = [
   [/\bdata 775\b|exceed password retry limit/i, accountLocked],
@@ -78,8 +93,8 @@ const accountStates: readonly (readonly [RegExp, string])[] = [
 const pageSizes = [500, 100, 10, null];
 
 /**
- * The private methods of ldapts that send one request. The public search of ldapts stops at an empty page, and hides
- * the cookie.
+ * The private methods of ldapts that send one request. Its public search hides the cookie of a page, and whether a
+ * size limit has cut the result short.
  */
 interface RequestSender {
   _ensureConnected(): Promise<void>;
@@ -91,14 +106,10 @@ interface RequestSender {
 export class LdapConnection {
   readonly server: string;
   readonly #client: Client;
-  /** Rejects at the end of the exchange. After StartTLS, ldapts would wait for ever on a closed connection. */
-  readonly #ended: Promise<never>;
 
-  private constructor(server: string, client: Client, keep: KeepSocket) {
+  private constructor(server: string, client: Client) {
     this.server = server;
     this.#client = client;
-    this.#ended = new Promise((_, reject) => keep({ destroy: () => reject(new Error('the connection is closed')) }));
-    this.#ended.catch(() => {});
   }
 
   static async open(
@@ -130,7 +141,7 @@ export class LdapConnection {
         throw error instanceof ResultCodeError ? new LdapError('StartTLS', error) : error;
       });
     }
-    return new LdapConnection(server, client, keep);
+    return new LdapConnection(server, client);
   }
 
   /** `step` names the bind in errors. */
@@ -138,10 +149,11 @@ export class LdapConnection {
     const policy = new PasswordPolicyControl();
     try {
       // The name is passed as an object, because ldapts would take a text such as `EXTERNAL` for a SASL mechanism.
-      await Promise.race([this.#client.bind({ toString: () => dn } as DN, password, policy), this.#ended]);
+      await this.#client.bind({ toString: () => dn } as DN, password, policy);
     } catch (error) {
       if (!(error instanceof ResultCodeError)) throw error;
-      const state = policy.accountState ?? accountStates.find(([pattern]) => pattern.test(error.message))?.[1];
+      const state =
+        policyStates.get(policy.value?.error) ?? accountStates.find(([pattern]) => pattern.test(error.message))?.[1];
       throw new LdapError(step, error, state);
     }
   }
@@ -231,22 +243,5 @@ class EncodedFilter extends Filter {
 
   override toString(): string {
     return this.#content.toString('hex');
-  }
-}
-
-/** Asks why a bind fails (draft-behera-ldap-password-policy §6). ldapts parses the response into the request's control. */
-class PasswordPolicyControl extends Control {
-  accountState: string | undefined;
-
-  constructor() {
-    super('1.3.6.1.4.1.42.2.27.8.5.1');
-  }
-
-  protected override parseControl(reader: BerReader): void {
-    const [warning, error] = [0xa0, 0x81];
-    if (reader.readSequence() === null) return;
-    if (reader.peek() === warning) reader.readString(warning, true);
-    if (reader.peek() !== error) return;
-    this.accountState = [passwordExpired, accountLocked][reader.readString(error, true)?.[0] ?? -1];
   }
 }

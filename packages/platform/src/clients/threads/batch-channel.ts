@@ -1,4 +1,7 @@
-import type { MessagePort } from 'node:worker_threads';
+/** A `Worker`, or a thread's `MessagePort` to its parent. */
+interface Port {
+  postMessage(message: unknown, moved: ArrayBuffer[]): void;
+}
 
 /** A record starts with its type (1 byte), the id of its connection (4) and a number (8). */
 const headBytes = 13;
@@ -31,7 +34,7 @@ export interface BatchChannelOptions {
  * hundreds of records, so they travel in batches.
  */
 export class BatchChannel {
-  readonly #port: Pick<MessagePort, 'postMessage'>;
+  readonly #port: Port;
   readonly #options: BatchChannelOptions;
   readonly #bytes = new Uint8Array(batchBytes);
   readonly #view = new DataView(this.#bytes.buffer);
@@ -47,7 +50,7 @@ export class BatchChannel {
   readonly #copies = new Map<ArrayBufferLike, { readonly from: Uint8Array; readonly copy: Uint8Array }>();
   #isScheduled = false;
 
-  constructor(port: Pick<MessagePort, 'postMessage'>, options: BatchChannelOptions) {
+  constructor(port: Port, options: BatchChannelOptions) {
     this.#port = port;
     this.#options = options;
   }
@@ -123,7 +126,7 @@ export class BatchChannel {
     const records = this.#bytes.buffer.slice(0, this.#length);
     this.#length = 0;
     this.#streamAt = -1;
-    const movedRecords = records.byteLength > copiedBytesMax ? [records] : undefined;
+    const movedRecords = records.byteLength > copiedBytesMax ? [records] : [];
     if (this.#attachments.length === 0) return this.#port.postMessage(records, movedRecords);
     const [attachments, moved] = [this.#attachments, this.#moved];
     this.#attachments = [];

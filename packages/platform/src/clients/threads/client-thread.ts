@@ -63,7 +63,7 @@ export class ClientThread {
       onRecord: (type, id, value, content) => this.#handle(type, id, value, content),
     });
     this.#worker.on('message', (batch: ArrayBuffer) => this.channel.receive(batch));
-    this.#worker.on('error', (error) => (this.#error ??= error));
+    this.#worker.on('error', (error: Error) => (this.#error ??= error));
     this.#worker.on('messageerror', (error) => this.#abort(error));
     this.#ended = new Promise((resolve) => this.#worker.once('exit', () => resolve(this.#handleExit())));
     this.#checks = setInterval(() => this.#check(), checkMs).unref();
