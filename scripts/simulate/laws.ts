@@ -31,8 +31,10 @@ export async function tryLaws(from: number, count: number, jobs: number): Promis
       const { findings = [{ rule: report.violation.invariant, shape: report.violation.detail }] } = report;
       for (const { rule, shape } of findings) {
         print(`seed ${seed}: ${rule}: ${shape}`);
-        const shapes = seedsByRule.get(rule) ?? new Map<string, number[]>();
-        seedsByRule.set(rule, shapes.set(shape, [...(shapes.get(shape) ?? []), seed]));
+        seedsByRule
+          .getOrInsertComputed(rule, () => new Map())
+          .getOrInsert(shape, [])
+          .push(seed);
       }
     },
   );

@@ -70,7 +70,7 @@ function renderMissingFeatures(): string {
   const namesByServers = new Map<string, string[]>();
   for (const { name, servers } of missingFeatures.values()) {
     const key = servers.join(' and ');
-    namesByServers.set(key, [...(namesByServers.get(key) ?? []), name]);
+    namesByServers.getOrInsert(key, []).push(name);
   }
   const rows = [...namesByServers].map(([servers, names]) => `| ${servers} | ${names.join('; ')} |`);
   return [missingFeaturesPreface, '| missing in | features |', '| --- | --- |', ...rows, ''].join('\n');

@@ -42,9 +42,7 @@ function numbersIn(text: string): readonly string[] {
 /** Returns each item that several pages have, with these pages. */
 function findRepeated(itemsIn: (markdown: string) => readonly string[]): string[] {
   const places = new Map<string, string[]>();
-  for (const page of pages) {
-    for (const item of new Set(itemsIn(read(page)))) places.set(item, [...(places.get(item) ?? []), page]);
-  }
+  for (const page of pages) for (const item of new Set(itemsIn(read(page)))) places.getOrInsert(item, []).push(page);
   return [...places].filter(([, found]) => found.length > 1).map(([item, found]) => `${found.join(', ')}: ${item}`);
 }
 

@@ -13,9 +13,8 @@ t.test('no two declarations are exported under the same name', (t) => {
     if (!existsSync(source)) continue;
     for (const file of readdirSync(source, { recursive: true, encoding: 'utf8' })) {
       if (!/\.tsx?$/.test(file)) continue;
-      for (const [, exported = ''] of readFileSync(join(source, file), 'utf8').matchAll(declaration)) {
-        places.set(exported, [...(places.get(exported) ?? []), `${name}/${file}`]);
-      }
+      for (const [, exported = ''] of readFileSync(join(source, file), 'utf8').matchAll(declaration))
+        places.getOrInsert(exported, []).push(`${name}/${file}`);
     }
   }
   t.ok(places.size > 1000, 'the declarations are found');

@@ -349,9 +349,8 @@ function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
     const { diagnostics } = JSON.parse(run.stdout) as { diagnostics: readonly Diagnostic[] };
     const found = new Map<string, string[]>();
     for (const { code, filename } of diagnostics) {
-      const rules = found.get(filename) ?? [];
+      const rules = found.getOrInsert(filename, []);
       if (!rules.includes(code)) rules.push(code);
-      found.set(filename, rules);
     }
     return found;
   } finally {

@@ -15,8 +15,7 @@ const contexts = new Map<string, SecureContext>();
  * away from the nodes.
  */
 function contextFor(ca: string): SecureContext {
-  if (!contexts.has(ca)) contexts.set(ca, createSecureContext({ ca }));
-  return contexts.get(ca)!;
+  return contexts.getOrInsertComputed(ca, () => createSecureContext({ ca }));
 }
 
 /** A frame, parsed leniently: header values are unescaped as in STOMP 1.2, whatever the version. */

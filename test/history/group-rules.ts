@@ -25,7 +25,7 @@ export function findSharedGroups({ messages, events, stranded }: Records): reado
     else if (event.type === 'acknowledged') holding!.toMs = event.atMs;
     else {
       const { fromMs, toMs } = holding!;
-      held.set(group, [...(held.get(group) ?? []), { consumer: event.consumer, group, fromMs, toMs: toMs! }]);
+      held.getOrInsert(group, []).push({ consumer: event.consumer, group, fromMs, toMs: toMs! });
     }
   }
   return [...held.values()].flatMap(overlaps);

@@ -8,11 +8,7 @@ interface Effects {
 
 function effectsOf({ messages, transactionAcks }: Records): Map<string, Effects> {
   const effects = new Map<string, Effects>();
-  const of = (transaction: string): Effects => {
-    const found = effects.get(transaction) ?? { sends: [], acks: [] };
-    effects.set(transaction, found);
-    return found;
-  };
+  const of = (transaction: string): Effects => effects.getOrInsert(transaction, { sends: [], acks: [] });
   for (const { id, transaction } of messages.values()) if (transaction !== undefined) of(transaction).sends.push(id);
   for (const { id, transaction } of transactionAcks) of(transaction!).acks.push(id);
   return effects;
@@ -31,7 +27,7 @@ export function findHalfTransactions(records: Records): readonly string[] {
     if (visible.length === 0) continue;
     if (visible.length < sends.length)
       found.push(`${transaction} (${outcomes.get(transaction)}): ${visible.join(', ')} of ${sends.join(', ')}`);
-    for (const id of acks) processed.set(id, [...(processed.get(id) ?? []), transaction]);
+    for (const id of acks) processed.getOrInsert(id, []).push(transaction);
   }
   const inputs = new Set(records.transactionAcks.map(({ id }) => id));
   for (const id of inputs) {

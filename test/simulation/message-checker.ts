@@ -163,8 +163,7 @@ export class MessageChecker {
     if (message.type === 'voteReply' && message.granted) candidate = message.to;
     else if (message.type === 'voteRequest') candidate = message.from;
     else return;
-    const votes = this.#votes.get(name) ?? new Map<number, string>();
-    this.#votes.set(name, votes);
+    const votes = this.#votes.getOrInsertComputed(name, () => new Map());
     const before = votes.get(message.term);
     if (before !== undefined && before !== candidate)
       this.#report('one vote per term', `${name} votes for ${before} and for ${candidate} in term ${message.term}`);

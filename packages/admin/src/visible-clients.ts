@@ -27,8 +27,7 @@ export function createConnectionFilter(access: Access): (connection: ConnectionV
   const watchedHosts = new Map<string, boolean>();
   return ({ user, host = defaultHost }) => {
     if (user !== null && user === access.user) return true;
-    if (!watchedHosts.has(host)) watchedHosts.set(host, watchesHost(access, host));
-    return watchedHosts.get(host)!;
+    return watchedHosts.getOrInsertComputed(host, () => watchesHost(access, host));
   };
 }
 

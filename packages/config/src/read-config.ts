@@ -102,8 +102,7 @@ const hashes = new Map<string, Promise<string>>();
 const hashesMadeHere = new Set<string | null>();
 
 async function hashOnce(password: string): Promise<string> {
-  const hashing = hashes.get(password) ?? hashPassword(password);
-  hashes.set(password, hashing);
+  const hashing = hashes.getOrInsertComputed(password, () => hashPassword(password));
   const hash = await hashing;
   hashesMadeHere.add(hash);
   return hash;

@@ -250,8 +250,7 @@ export function collectTopics(broker: ConvertedBroker, queue: string, topic: str
     ];
   }
   const id = JSON.stringify([queue, selector]);
-  const entry = broker.collectors.get(id) ?? { match: queue, topics: [], selector };
+  const entry = broker.collectors.getOrInsert(id, { match: queue, topics: [], selector });
   if (!entry.topics.includes(topic)) entry.topics.push(topic);
-  broker.collectors.set(id, entry);
   return ['converted', `${queue} collects with ${keys}.`];
 }

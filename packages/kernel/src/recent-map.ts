@@ -1,5 +1,8 @@
 /** A map that keeps only the keys that were added last. Setting a key again does not make it newer. */
 export class RecentMap<Key, Value> extends Map<Key, Value> {
+  /** These methods of `Map` would add a key without calling `set`. */
+  declare readonly getOrInsert: never;
+  declare readonly getOrInsertComputed: never;
   readonly #sizeMax: number;
   /** Stands before the oldest key. A new iterator would pass over the places of all keys that were dropped before. */
   #oldest: Iterator<Key, undefined> | null = null;

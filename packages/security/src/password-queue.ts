@@ -157,11 +157,8 @@ export class PasswordQueue {
   add(host: string, attempt: LoginAttempt): (() => void) | null {
     if (this.#waitingAt(host) >= this.#limits.perHost && !this.#dropLeaving(host)) return null;
     if (this.#waiting >= this.#limits.all && !this.#dropLeaving(null)) return null;
-    const names = this.#hosts.get(host) ?? new Map<string, LoginAttempt[]>();
-    const attempts = names.get(attempt.login) ?? [];
-    attempts.push(attempt);
-    names.set(attempt.login, attempts);
-    this.#hosts.set(host, names);
+    const names = this.#hosts.getOrInsertComputed(host, () => new Map());
+    names.getOrInsert(attempt.login, []).push(attempt);
     this.#waiting += 1;
     this.#checkNext();
     return () => void this.#remove({ host, attempt });

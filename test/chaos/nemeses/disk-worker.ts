@@ -39,9 +39,7 @@ function keep(fd: number, position: number, length: number): number {
   if (old.length > 0) readSync(fd, old, 0, old.length, position);
   const number = ++writes;
   note({ number, file, position, size, bytes: old.toString('base64') });
-  const numbers = unsynced.get(file);
-  if (numbers === undefined) unsynced.set(file, [number]);
-  else numbers.push(number);
+  unsynced.getOrInsert(file, []).push(number);
   return number;
 }
 

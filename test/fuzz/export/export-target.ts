@@ -155,9 +155,7 @@ export function exportTarget(): FuzzTarget {
   const exports = new Map<string, Promise<readonly string[]>>();
   const linesOf = (seed: FuzzCase['seed']): Promise<readonly string[]> => {
     const name = `export ${String(seed).slice(-1)}`;
-    const lines = exports.get(name) ?? createExport(name);
-    exports.set(name, lines);
-    return lines;
+    return exports.getOrInsertComputed(name, () => createExport(name));
   };
   return generatedTarget({
     name: 'exports',

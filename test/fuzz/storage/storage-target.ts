@@ -21,9 +21,7 @@ export function storageTarget(): FuzzTarget {
   const directories = new Map<number, Promise<DataDirectory>>();
   const directoryOf = (seed: FuzzCase['seed']): Promise<DataDirectory> => {
     const number = hashText(String(seed)) % directoriesMax;
-    const directory = directories.get(number) ?? createDirectory(number);
-    directories.set(number, directory);
-    return directory;
+    return directories.getOrInsertComputed(number, () => createDirectory(number));
   };
   return generatedTarget({
     name: 'storage',

@@ -103,8 +103,7 @@ export class ScheduledMessages implements Feature {
   #check(frame: Frame): string | null {
     const id = idOf(frame);
     const messageId = frame.header('message-id') ?? '';
-    const received = this.#received.get(id) ?? new Set();
-    this.#received.set(id, received);
+    const received = this.#received.getOrInsertComputed(id, () => new Set());
     const { delayMs, periodMs, times } = scheduleOf(id);
     const isNew = !received.has(messageId);
     const sent = this.#sentAt.get(id);

@@ -139,7 +139,7 @@ export class LinkWatch {
   }
 
   #readMessage(frame: Frame, destination: string, from: string, to: string): void {
-    this.arrivals.set(to, (this.arrivals.get(to) ?? new Set()).add(destination));
+    this.arrivals.getOrInsertComputed(to, () => new Set()).add(destination);
     const series = frame.header('lockstep-series');
     if (series === undefined) return this.#events.count('non-persistent messages passed');
     const [id, number] = [idOf(frame), Number(frame.header('lockstep-number'))];
@@ -159,9 +159,7 @@ export class LinkWatch {
   }
 
   #seriesOf(name: string, to: string): Series {
-    const series = this.#series.get(name) ?? { to, messages: new Map(), settled: 0 };
-    this.#series.set(name, series);
-    return series;
+    return this.#series.getOrInsertComputed(name, () => ({ to, messages: new Map(), settled: 0 }));
   }
 
   #report(invariant: string, detail: string): void {

@@ -43,8 +43,7 @@ export class LoginSessions {
     const byUser = new Map<string | null, { readonly oldest: string; count: number }>();
     let largest = { oldest: '', count: 0 };
     for (const [token, { access }] of this.#sessions) {
-      let own = byUser.get(access.user);
-      if (own === undefined) byUser.set(access.user, (own = { oldest: token, count: 0 }));
+      const own = byUser.getOrInsert(access.user, { oldest: token, count: 0 });
       if (++own.count > largest.count) largest = own;
     }
     this.close(largest.oldest);

@@ -86,7 +86,7 @@ export function addExchangeCalls(
     vhost: string,
   ): ((queue: Pick<QueueStatus, 'name' | 'topic'>) => Row[]) => {
     const collected = new Map<string, string[]>();
-    for (const { queue, topic } of policies.collectors) collected.set(queue, [...(collected.get(queue) ?? []), topic]);
+    for (const { queue, topic } of policies.collectors) collected.getOrInsert(queue, []).push(topic);
     const select = columnSelector(request);
     return ({ name, topic }) => {
       const host = hasHostMark(name) ? hostOf(name) : hostOfRequest(request);

@@ -43,8 +43,7 @@ async function findBoundQueues(request: FastifyRequest, policies: DestinationPol
   const declared = new Map<string, string[]>();
   for (const { queue, topic } of policies.collectors) {
     const name = plainName(queue);
-    if (hostOf(queue) === host && sees(access, name))
-      declared.set(name, [...(declared.get(name) ?? []), plainName(topic)]);
+    if (hostOf(queue) === host && sees(access, name)) declared.getOrInsert(name, []).push(plainName(topic));
   }
   const found: Receiver[] = [];
   const search = declared.size > 0 ? '' : topicNamed('');

@@ -253,11 +253,7 @@ export class SingleMemberLog {
   /** Removes these messages from their queues. Resolves when the removal is committed and applied. */
   async discard(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
     const byQueue = new Map<string, number[]>();
-    for (const { position, destination } of messages) {
-      const positions = byQueue.get(destination);
-      if (positions === undefined) byQueue.set(destination, [position]);
-      else positions.push(position);
-    }
+    for (const { position, destination } of messages) byQueue.getOrInsert(destination, []).push(position);
     for (const [queue, positions] of byQueue) {
       for (let from = 0; from < positions.length; from += discardBatchMax) {
         await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), 'lost'));

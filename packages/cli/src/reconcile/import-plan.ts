@@ -122,8 +122,7 @@ export class ImportPlan {
     const messages = await this.#withoutResent(difference);
     for (const message of messages) {
       const { queue } = message;
-      if (!byQueue.has(queue)) byQueue.set(queue, []);
-      byQueue.get(queue)!.push(message);
+      byQueue.getOrInsert(queue, []).push(message);
     }
     const facts = await this.#broker.ask(shared, 'queues', [...byQueue.keys()]);
     const chosen = new Map<MissingMessage['live'], PlannedMessage>();
@@ -189,8 +188,8 @@ export class ImportPlan {
 
   leaveOut(queue: string, reason: OmissionReason, count: number): void {
     if (count === 0) return;
-    const counts = this.leftOut.get(queue) ?? new Map<OmissionReason, number>();
-    this.leftOut.set(queue, counts.set(reason, (counts.get(reason) ?? 0) + count));
+    const counts = this.leftOut.getOrInsertComputed(queue, () => new Map());
+    counts.set(reason, (counts.get(reason) ?? 0) + count);
   }
 
   async #withoutResent({ log, shared, messages }: LogDifference): Promise<readonly PlannedMessage[]> {
@@ -198,7 +197,7 @@ export class ImportPlan {
     // topic.
     const sends = new Map<string, Set<string>>();
     for (const { id, timestampMs, destination } of log.replica.state.duplicateIds.all())
-      sends.set(`${timestampMs} ${id}`, (sends.get(`${timestampMs} ${id}`) ?? new Set<string>()).add(destination));
+      sends.getOrInsertComputed(`${timestampMs} ${id}`, () => new Set()).add(destination);
     const planned: PlannedMessage[] = [];
     for (const message of messages) {
       const { send } = message;
@@ -367,11 +366,10 @@ export class ImportPlan {
     const firstImport = this.#broker.basis.reconciliations.find(({ from }) => from > shared)?.from ?? Infinity;
     const isOutdated = facts.lastPosition > firstImport && (facts.lastSentMs ?? Infinity) <= all.at(-1)!.timestampMs;
     const { roomMessages, roomBytes } = isOutdated ? { roomMessages: null, roomBytes: null } : facts;
-    const room = this.#rooms.get(queue) ?? {
+    const room = this.#rooms.getOrInsertComputed(queue, () => ({
       messages: roomMessages ?? (facts.keepsOnlyLast ? 1 : Infinity),
       bytes: roomBytes ?? Infinity,
-    };
-    this.#rooms.set(queue, room);
+    }));
     let first = all.length;
     for (; first > 0 && room.messages > 0 && room.bytes >= all[first - 1]!.live.size; first--) {
       room.messages--;

@@ -242,8 +242,7 @@ function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExte
   const identified = new Map<string, number[]>();
   for (const [number, { send, sentTo }] of plan.messages.entries()) {
     if (sentTo === null || send!.isOfSchedule) continue;
-    if (!identified.has(sentTo)) identified.set(sentTo, []);
-    identified.get(sentTo)!.push(number);
+    identified.getOrInsert(sentTo, []).push(number);
   }
   return {
     clusterId: basis.clusterId,

@@ -134,8 +134,7 @@ function* findUnusedByStreams(
     for (const [key, hint] of findUnusedInStream(rule)) {
       if (oldRule?.[key] === rule[key]) continue;
       const text = `\`${key}\` of ${rule.match} has no effect on a stream (${hint})`;
-      if (!streamsByText.has(text)) streamsByText.set(text, []);
-      streamsByText.get(text)!.push(name);
+      streamsByText.getOrInsert(text, []).push(name);
     }
   }
   return [...streamsByText].map(([text, streams]) => `${text}, and so none on ${formatSome(streams)}`);

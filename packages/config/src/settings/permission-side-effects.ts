@@ -225,8 +225,7 @@ function* findLosses(
     const keys = lostBy(granteeOf(group, user));
     yield groupCost + groups.length;
     if (keys.length === 0) continue;
-    const same = byKeys.get(keys.join()) ?? { keys, groups: new Set() };
-    byKeys.set(keys.join(), same);
+    const same = byKeys.getOrInsertComputed(keys.join(), () => ({ keys, groups: new Set() }));
     same.groups.add(group);
   }
   return [...byKeys.values()].map(({ keys, groups: losing }) => {

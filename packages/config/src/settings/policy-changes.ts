@@ -108,17 +108,14 @@ export class PolicyChanges {
     const old = this.#before.ruleOf(probe.name);
     const fresh = this.#after.ruleOf(probe.name);
     if (keptHosts.has(hostOf(probe.name))) this.#sideEffects.examine(probe, old, fresh);
-    const byEntry = this.#groups.get(old) ?? new Map<Rule, Group>();
-    this.#groups.set(old, byEntry);
-    const group = byEntry.get(fresh) ?? {
+    const byEntry = this.#groups.getOrInsertComputed(old, () => new Map());
+    return byEntry.getOrInsertComputed(fresh, () => ({
       oldEntry: old?.match ?? null,
       newEntry: fresh?.match ?? null,
       count: 0,
       queues: [],
       keys: compareKeys(old, fresh),
-    };
-    byEntry.set(fresh, group);
-    return group;
+    }));
   }
 }
 

@@ -32,9 +32,7 @@ export class SideEffectCases {
   of(entries: readonly (object | undefined)[], variant: string): Case {
     for (const entry of entries) if (!this.#numbers.has(entry)) this.#numbers.set(entry, this.#numbers.size);
     const key = `${entries.map((entry) => this.#numbers.get(entry)).join()} ${variant}`;
-    const found = this.#cases.get(key) ?? new Case();
-    this.#cases.set(key, found);
-    return found;
+    return this.#cases.getOrInsertComputed(key, () => new Case());
   }
 
   list(): readonly SideEffect[] {

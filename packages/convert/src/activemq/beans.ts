@@ -137,9 +137,8 @@ export class Bean {
     const byVerdict = new Map<string, { readonly verdict: Verdict; readonly attributes: string[] }>();
     for (const attribute of this.#unreported()) {
       const verdict = explain(this, attribute);
-      const group = byVerdict.get(verdict[1]) ?? { verdict, attributes: [] };
+      const group = byVerdict.getOrInsert(verdict[1], { verdict, attributes: [] });
       group.attributes.push(attribute);
-      byVerdict.set(verdict[1], group);
     }
     for (const { verdict, attributes } of byVerdict.values()) this.report(verdict, ...attributes);
     if (!this.#isReported && this.children.length === 0) this.report(explain(this, null));

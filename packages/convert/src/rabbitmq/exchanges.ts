@@ -93,11 +93,7 @@ export class Exchanges {
     this.#autoDeleted = new Set(
       definitions.queues.filter(({ fields }) => fields['auto_delete'] === true).map(({ name }) => name),
     );
-    for (const binding of definitions.bindings) {
-      const list = this.#bindings.get(binding.text('source')) ?? [];
-      list.push(binding);
-      this.#bindings.set(binding.text('source'), list);
-    }
+    for (const binding of definitions.bindings) this.#bindings.getOrInsert(binding.text('source'), []).push(binding);
     for (const [name, type] of builtInExchanges) {
       this.#exchanges.set(name, {
         name,

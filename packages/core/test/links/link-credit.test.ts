@@ -11,7 +11,7 @@ const way = 5;
 function flow(settledInATurn: number, turns: number): { readonly settled: number; readonly waiting: number } {
   const [credit, granted] = [new LinkCredit(), new GrantedCredit()];
   const due = new Map<number, (() => void)[]>();
-  const after = (turn: number, what: () => void): void => void due.set(turn, [...(due.get(turn) ?? []), what]);
+  const after = (turn: number, what: () => void): void => void due.getOrInsert(turn, []).push(what);
   let [coming, stored, settled, waiting] = [0, 0, 0, 0];
   for (let turn = 0; turn < turns; turn++) {
     for (const what of due.get(turn) ?? []) what();

@@ -201,10 +201,8 @@ export class World {
 
   /** Makes a request at the session's node. `bodies`: messages that must be in queues when the request is confirmed. */
   #handle(number: number, request: Request, bodies: readonly string[] = []): void {
-    if ('token' in request) {
-      const asked = this.#asked.get(request.session) ?? new Map<number, readonly string[]>();
-      this.#asked.set(request.session, asked.set(request.token, bodies));
-    }
+    if ('token' in request)
+      this.#asked.getOrInsertComputed(request.session, () => new Map()).set(request.token, bodies);
     const lent = new LentRequest(request);
     this.#brokers[number]!.edge.handle(lent.request, this.#effects[number]!);
     lent.overwrite();

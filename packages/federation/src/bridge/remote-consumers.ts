@@ -103,10 +103,8 @@ export class RemoteConsumers {
       for (const destination of destinations)
         if (isTopicDemand(destination)) this.#durables.add(destination, subscription, selector);
     this.#consumers.set(id, consumer);
-    for (const destination of destinations) {
-      const others = this.#byDestination.get(destination) ?? new Set();
-      this.#byDestination.set(destination, others.add(consumer));
-    }
+    for (const destination of destinations)
+      this.#byDestination.getOrInsertComputed(destination, () => new Set()).add(consumer);
     return destinations;
   }
 

@@ -96,9 +96,8 @@ function groupRoutes({ isComplete, isLastPart, brokers }: DemandAnnouncement): u
     const byPath = new Map<string, { path: readonly string[]; wants: unknown[] }>();
     for (const { path, destination, want, since } of set) {
       const key = JSON.stringify(path);
-      const group = byPath.get(key) ?? { path, wants: [] };
+      const group = byPath.getOrInsert(key, { path, wants: [] });
       group.wants.push([destination, want, since]);
-      byPath.set(key, group);
     }
     return { broker, ways: [...byPath.values()], unset };
   };

@@ -223,8 +223,6 @@ export class RemoteBroker {
   }
 
   #queue(name: string): Stored[] {
-    const known = this.#queues.get(name) ?? [];
-    this.#queues.set(name, known);
-    return known;
+    return this.#queues.getOrInsert(name, []);
   }
 }

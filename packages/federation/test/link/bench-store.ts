@@ -55,8 +55,8 @@ export class BenchStore {
 
   enqueue(mail: Mail): Stored {
     const stored = { mail, position: ++this.position, bound: false, refusals: 0 };
-    const queue = this.queues.get(mail.destination) ?? new Map<number, Stored>();
-    this.queues.set(mail.destination, queue.set(stored.position, stored));
+    const queue = this.queues.getOrInsertComputed(mail.destination, () => new Map());
+    queue.set(stored.position, stored);
     return stored;
   }
 
@@ -117,8 +117,6 @@ export class BenchStore {
   }
 
   #findReceived(id: SeriesId): ReceivedSeries {
-    const known = this.received.get(receivedSeriesKey(id)) ?? ReceivedSeries.begin(id);
-    this.received.set(receivedSeriesKey(id), known);
-    return known;
+    return this.received.getOrInsertComputed(receivedSeriesKey(id), () => ReceivedSeries.begin(id));
   }
 }

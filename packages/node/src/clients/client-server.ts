@@ -274,9 +274,7 @@ export class ClientServer {
 
   #failoverOfTurn(listener: ListenerGroup): string {
     if (this.#failovers.size === 0) this.#options.clock.atTurnEnd(() => this.#failovers.clear());
-    const uri = this.#failovers.get(listener) ?? this.failover(listener);
-    this.#failovers.set(listener, uri);
-    return uri;
+    return this.#failovers.getOrInsertComputed(listener, () => this.failover(listener));
   }
 
   /**

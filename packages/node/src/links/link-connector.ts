@@ -107,12 +107,11 @@ export class LinkConnector {
 
   /** Returns the link's state, which it creates if need be, and updates its drained queues from the settings. */
   #stateOf({ name, drains }: LinkSettings): BridgedLink {
-    const state = this.#bridged.get(name) ?? {
+    const state = this.#bridged.getOrInsertComputed(name, () => ({
       memory: new BridgeMemory(),
       queues: new RabbitQueues(name),
       connection: null,
-    };
-    this.#bridged.set(name, state);
+    }));
     state.memory.drained.setDrains(drains);
     return state;
   }

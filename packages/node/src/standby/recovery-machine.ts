@@ -97,8 +97,7 @@ function discard(replica: Replica, missing: ReadonlySet<number>, first: number, 
   const byQueue = new Map<string, number[]>();
   for (const { position, destination } of replica.messages()) {
     if (!missing.has(position)) continue;
-    if (!byQueue.has(destination)) byQueue.set(destination, []);
-    byQueue.get(destination)!.push(position);
+    byQueue.getOrInsert(destination, []).push(position);
   }
   let next = first;
   for (const [queue, positions] of byQueue) {

@@ -170,9 +170,7 @@ export class Scenario {
   }
 
   #queue(link: string): RaftMessage[] {
-    let queue = this.#links.get(link);
-    if (queue === undefined) this.#links.set(link, (queue = []));
-    return queue;
+    return this.#links.getOrInsert(link, []);
   }
 
   #propose(id: string, payloads: readonly string[], canWait: boolean): void {

@@ -70,8 +70,7 @@ export class ServiceAccount {
     // All servers share one lock until one of them has accepted the passcode. From then on each server has its own
     // lock, so that a server that hangs does not hold up the others.
     const key = this.#acceptedAtMs.size === 0 ? '' : server;
-    const lock = this.#locks.get(key) ?? new Lock();
-    this.#locks.set(key, lock);
+    const lock = this.#locks.getOrInsertComputed(key, () => new Lock());
     const isBound = await lock.withLock(async () => {
       if (isConfirmed()) return false;
       await this.#bindNow(connection);

@@ -114,7 +114,7 @@ function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>, r
     const headers = [[name, example], ...Object.entries(others)].map((one) => code(one.join(':'))).join(' with ');
     const key = columns.map((is) => listKinds(cells, is, reasons)).join(' | ');
     const text = needsPolicy === true ? `${headers}†` : headers;
-    headersByCells.set(key, [...(headersByCells.get(key) ?? []), text]);
+    headersByCells.getOrInsert(key, []).push(text);
   }
   const lines = [...headersByCells].map(([cells, headers]) => [headers.join('<br>'), cells]);
   return table(['header', ...columns.map((is) => (is === 'without effect' ? 'no effect' : is))], lines);
@@ -165,8 +165,7 @@ function clientHeaders(headers: readonly HeaderRule<unknown>[], earlier: readonl
 function argumentTables(): string {
   const effective = Object.entries(effectiveArguments).map(([name, { hint }]) => [code(name), hint]);
   const namesByReason = new Map<string, string[]>();
-  for (const [name, reason] of Object.entries(idleArguments))
-    namesByReason.set(reason, [...(namesByReason.get(reason) ?? []), code(name)]);
+  for (const [name, reason] of Object.entries(idleArguments)) namesByReason.getOrInsert(reason, []).push(code(name));
   const idle = [...namesByReason].map(([reason, names]) => [names.join(', '), reason]);
   return `${table(['argument', 'condition or effect'], effective)}\n\n${table(['accepted without effect', 'reason'], idle)}`;
 }

@@ -74,14 +74,8 @@ export class NameTree {
    */
   survivor(survival: number, random: SimRandom): NameTree {
     const views = new Map<DirectoryNode, Map<string, TreeNode>>();
-    const view = (directory: DirectoryNode): Map<string, TreeNode> => {
-      let names = views.get(directory);
-      if (names === undefined) {
-        names = new Map(directory.durable);
-        views.set(directory, names);
-      }
-      return names;
-    };
+    const view = (directory: DirectoryNode): Map<string, TreeNode> =>
+      views.getOrInsertComputed(directory, () => new Map(directory.durable));
     const lost = new Set<TreeNode>();
     for (const change of this.#unsynced) {
       if (!lost.has(change.node) && random.chance(survival)) applyTo(view, change);

@@ -48,7 +48,7 @@ class ChangeDraw {
     this.#entries = new SettingsDraw(swarm);
     for (let count = random.pick([4, 24, 24]); count > 0; count--)
       for (const [key, value] of Object.entries(new SettingsDraw(swarm).entry('destinations')))
-        if (!isIdentifying(key)) this.#values.set(key, [...(this.#values.get(key) ?? []), value]);
+        if (!isIdentifying(key)) this.#values.getOrInsert(key, []).push(value);
     this.#sections = random.pick([['destinations'], ['virtualHosts', ...swarm.some(sections, 2)], sections]);
     this.#aliases = ['paris1', 'rome1', 'shop'].filter((name) => !swarm.hosts.includes(name));
     const brokers = Object.keys(base.settings) as BrokerName[];

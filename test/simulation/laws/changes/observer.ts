@@ -71,7 +71,7 @@ export class Observer {
     const names = [...status.queueNames(), ...status.accountNames()];
     const positions = new Map(names.map((name) => [name, new Set<number>()]));
     for (const { destination, position } of replica.messages())
-      positions.set(destination, (positions.get(destination) ?? new Set<number>()).add(position));
+      positions.getOrInsertComputed(destination, () => new Set()).add(position);
     const queues = status.queueStatuses([...positions.keys()]).map(({ name, account, consumers, topic }) => {
       const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0, moved = 0, purged = 0 } = account?.left ?? {};
       const outdated = account?.left.outdated ?? 0;

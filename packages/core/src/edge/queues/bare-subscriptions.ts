@@ -27,8 +27,8 @@ export class BareSubscriptions {
 
   add(consumer: QueueSubscription, isBare: boolean, extend: Extend): void {
     const { destination } = consumer;
-    const consumers = this.#byQueue.get(destination) ?? new Map<QueueSubscription, Extension>();
-    this.#byQueue.set(destination, consumers.set(consumer, { isBare, extend }));
+    const consumers = this.#byQueue.getOrInsertComputed(destination, () => new Map());
+    consumers.set(consumer, { isBare, extend });
     this.#context.turns.add(this);
     this.recheck(consumer);
   }

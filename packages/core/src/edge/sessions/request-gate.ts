@@ -174,7 +174,7 @@ export class RequestGate {
   #noteAlias(session: EdgeSession, { destination, subscription }: Extract<Request, { type: 'subscribe' }>): void {
     const { named } = this.#parts.state.declarations;
     if (splitComposite(destination).some((queue) => aliasTargetOf(queue) !== null || named.has(queue)))
-      this.#ofAliases.set(session, (this.#ofAliases.get(session) ?? new Set<number>()).add(subscription));
+      this.#ofAliases.getOrInsertComputed(session, () => new Set()).add(subscription);
   }
 
   /**

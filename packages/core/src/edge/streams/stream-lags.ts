@@ -28,8 +28,7 @@ export function* countLags<Reader extends LaggingReader>(readers: readonly Reade
     const streams = reader.unreadStreams();
     if (streams === null) {
       const key = reader.sources.join();
-      if (!bySources.has(key)) bySources.set(key, []);
-      bySources.get(key)!.push(reader);
+      bySources.getOrInsert(key, []).push(reader);
     } else lags.set(reader, (yield* countFromEach(streams, [reader.position]))[0]!);
     yield 1;
   }

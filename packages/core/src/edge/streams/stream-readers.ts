@@ -254,7 +254,7 @@ export class StreamReaders implements StreamWatcher {
     this.#readers.set(reader.subscription, reader);
     for (const source of reader.cursor.sources) {
       if (isTopic(source)) this.#ofTopics.add(source, reader);
-      else this.#ofQueues.set(source, (this.#ofQueues.get(source) ?? new Set<Reader>()).add(reader));
+      else this.#ofQueues.getOrInsertComputed(source, () => new Set()).add(reader);
     }
   }
 

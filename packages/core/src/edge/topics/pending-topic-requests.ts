@@ -23,9 +23,7 @@ export class PendingTopicRequests {
     // A closed outbox has dropped the message, and the next attachment includes all interests. So an entry is needed
     // only if a request waits for the answer.
     if (!this.#outbox.isOpen && answer === null) return;
-    const waiting = this.#waiting.get(interest.topic);
-    if (waiting === undefined) this.#waiting.set(interest.topic, [answer]);
-    else waiting.push(answer);
+    this.#waiting.getOrInsert(interest.topic, []).push(answer);
   }
 
   /** Removes the oldest entry of the topic, which the master has confirmed. */

@@ -37,11 +37,10 @@ export class TopicFilters {
   /** An empty selector returns null, which matches all messages. */
   acquire(selector: string): TopicFilter | null {
     if (selector === '') return null;
-    let filter = this.#bySelector.get(selector);
-    if (filter === undefined) {
-      filter = new TopicFilter(selector, this.#filterOf(selector));
-      this.#bySelector.set(selector, filter);
-    }
+    const filter = this.#bySelector.getOrInsertComputed(
+      selector,
+      () => new TopicFilter(selector, this.#filterOf(selector)),
+    );
     filter.users++;
     return filter;
   }

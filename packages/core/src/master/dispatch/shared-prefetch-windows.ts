@@ -298,17 +298,13 @@ export class SharedPrefetchWindows {
     windowNumber: number,
     create: (owner: WindowOwner) => SharedPrefetchWindow,
   ): SharedPrefetchWindow {
-    let windows = this.#byReceiver.get(receiver);
-    if (windows === undefined) this.#byReceiver.set(receiver, (windows = new Map()));
-    let sharedWindow = windows.get(windowNumber);
-    if (sharedWindow === undefined) {
-      sharedWindow = create({
+    const windows = this.#byReceiver.getOrInsertComputed(receiver, () => new Map());
+    return windows.getOrInsertComputed(windowNumber, () =>
+      create({
         onCapacity: (window) => this.#available.add(window),
         onEnded: (window) => this.#forget(receiver, windowNumber, window),
-      });
-      windows.set(windowNumber, sharedWindow);
-    }
-    return sharedWindow;
+      }),
+    );
   }
 
   /** The timeouts that the consumer shares with others; undefined: it has a window of its own. */

@@ -47,9 +47,7 @@ export class NodeRegistrations {
 
   /** Schedules a check after the node's first consumer with that registration has come, or its last one is gone. */
   scheduleCheck(attachedNode: AttachedNode, registration: string): void {
-    const registrations = this.#toCheck.get(attachedNode);
-    if (registrations === undefined) this.#toCheck.set(attachedNode, new Set([registration]));
-    else registrations.add(registration);
+    this.#toCheck.getOrInsertComputed(attachedNode, () => new Set()).add(registration);
     this.#ports.scheduler.wake(this);
   }
 

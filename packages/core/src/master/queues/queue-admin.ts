@@ -262,9 +262,7 @@ export class QueueAdmin {
       const isGone = to === null ? isOriginGone(this.#context.state, target) : isQueueGone(this.#context.state, target);
       if (target === queue || isGone || !this.#context.dispatcher.startSettlement(null, queue, position)) continue;
       settling.push(position);
-      const others = targets.get(target);
-      if (others === undefined) targets.set(target, [position]);
-      else others.push(position);
+      targets.getOrInsert(target, []).push(position);
     }
     const commands = [...targets].map(([target, moved]) => {
       const out = new ByteWriter(0);

@@ -144,9 +144,7 @@ export class TimeCorrection {
           continue;
         }
         const untilMs = notBeforeMs + step.byMs;
-        const others = waiting.get(untilMs);
-        if (others === undefined) waiting.set(untilMs, [position]);
-        else others.push(position);
+        waiting.getOrInsert(untilMs, []).push(position);
       }
       while (!this.#delay(name, waiting)) yield retryLater;
       yield 1;

@@ -8,6 +8,9 @@ const indexedLevelsMax = 6;
  * builds the index, so a map that nobody searches costs as much as any other.
  */
 export class NameMap<Value> extends Map<string, Value> {
+  /** These methods of `Map` would add a key without calling `set`. */
+  declare readonly getOrInsert: never;
+  declare readonly getOrInsertComputed: never;
   /** The names that have a level, by `keysOf`. Null: nobody has searched yet. */
   #byLevel: Map<string, string | Set<string>> | null = null;
   /** The names that the index may still lack. */

@@ -117,7 +117,7 @@ export function listForwards(state: ReplicatedState): readonly TopicCopy[] {
   for (const [broker, queues] of state.messages.directory.forwardQueues)
     for (const { list } of queues)
       for (let from = 0; list.findFrom(from); from = list.position + 1)
-        waiting.set(list.position, [...(waiting.get(list.position) ?? []), broker]);
+        waiting.getOrInsert(list.position, []).push(broker);
   return [...waiting]
     .sort(([one], [other]) => one - other)
     .map(([position, brokers]) => describeForward(state, position, brokers.sort())!);

@@ -19,7 +19,7 @@ export class QualifiedQueues {
 
   add({ name, unqualifiedName }: Queue): void {
     if (unqualifiedName === null) return;
-    this.#names.set(unqualifiedName, (this.#names.get(unqualifiedName) ?? new Set<string>()).add(name));
+    this.#names.getOrInsertComputed(unqualifiedName, () => new Set()).add(name);
     this.added.add(unqualifiedName);
     if (aliasTargetOf(name) !== null) this.aliases.add(name);
   }

@@ -52,9 +52,7 @@ export class LostEntries {
   /** Notes that a command removes the entry's message from a queue. Has no effect if the entry is not lost. */
   remove(position: number, queue: string): void {
     if (!this.has(position)) return;
-    const queues = this.#removedFrom.get(position);
-    if (queues === undefined) this.#removedFrom.set(position, new Set([queue]));
-    else queues.add(queue);
+    this.#removedFrom.getOrInsertComputed(position, () => new Set()).add(queue);
   }
 
   /** Returns whether the queue would have the entry's message if the entry were not lost, as far as the log shows. */

@@ -101,9 +101,7 @@ export class ClientThread {
   }
 
   #share(quota: Quota): SharedQuota {
-    const share = this.#shares.get(quota) ?? quota.share();
-    this.#shares.set(quota, share);
-    return share;
+    return this.#shares.getOrInsertComputed(quota, () => quota.share());
   }
 
   #ask(type: number, listener: number, request: ListenRequest | null): Promise<ListenResult> {

@@ -70,12 +70,9 @@ export class AnnouncedRoutes {
     { broker, set, unset }: BrokerAnnouncement,
     mayUse: (route: DemandRoute) => boolean,
   ): void {
-    const links = this.#byBroker.get(broker) ?? new Map<string, Map<string, DemandRoute>>();
-    this.#byBroker.set(broker, links);
-    const routes = links.get(link) ?? new Map<string, DemandRoute>();
-    links.set(link, routes);
-    const cost = this.#costs.get(link) ?? new RouteCost();
-    this.#costs.set(link, cost);
+    const links = this.#byBroker.getOrInsertComputed(broker, () => new Map());
+    const routes = links.getOrInsertComputed(link, () => new Map());
+    const cost = this.#costs.getOrInsertComputed(link, () => new RouteCost());
     const replace = (destination: string, route: DemandRoute | undefined): void => {
       cost.add(routes.get(destination), -1);
       cost.add(route, 1);

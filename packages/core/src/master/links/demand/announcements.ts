@@ -221,8 +221,7 @@ export class Announcements implements AnnouncementProgress {
     destinations: ReadonlyMap<string, DemandRoute | undefined>,
     routeOf: RouteOf,
   ): BrokerAnnouncement {
-    const announced = this.#announced.get(broker) ?? new Map<string, DemandRoute>();
-    this.#announced.set(broker, announced);
+    const announced = this.#announced.getOrInsertComputed(broker, () => new Map());
     const set: DemandRoute[] = [];
     const unset: string[] = [];
     const nextBatch = this.#changes.get(broker);
@@ -255,8 +254,8 @@ export class Announcements implements AnnouncementProgress {
 /** Moves a mark that `from` has, and leaves no empty inner map there. A mark without a route keeps that of `to`. */
 function moveChange(from: Changes, to: Changes, broker: string, destination: string): void {
   const source = from.get(broker)!;
-  const target = to.get(broker) ?? new Map<string, DemandRoute | undefined>();
-  to.set(broker, target.set(destination, source.get(destination) ?? target.get(destination)));
+  const target = to.getOrInsertComputed(broker, () => new Map());
+  target.set(destination, source.get(destination) ?? target.get(destination));
   source.delete(destination);
   if (source.size === 0) from.delete(broker);
 }

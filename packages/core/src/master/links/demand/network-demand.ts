@@ -517,11 +517,7 @@ export class NetworkDemand {
   }
 
   #noteChanges(broker: string, destinations: readonly string[]): void {
-    for (const destination of destinations) {
-      const brokers = this.#changes.get(destination);
-      if (brokers === undefined) this.#changes.set(destination, new Set([broker]));
-      else brokers.add(broker);
-    }
+    for (const destination of destinations) this.#changes.getOrInsertComputed(destination, () => new Set()).add(broker);
   }
 
   /** Marks the route for each neighbour that may learn it. `route`: the new one, if it is known. */
@@ -561,10 +557,9 @@ export class NetworkDemand {
    * Returns the general route for a neighbour that learns no route through this broker, and so needs none of its links.
    */
   #withoutLinks(route: DemandRoute): DemandRoute {
-    if (route.want?.links === undefined) return route;
-    const known = this.#routesWithoutLinks.get(route) ?? { ...route, want: { ...route.want, links: [] } };
-    this.#routesWithoutLinks.set(route, known);
-    return known;
+    const { want } = route;
+    if (want?.links === undefined) return route;
+    return this.#routesWithoutLinks.getOrInsertComputed(route, () => ({ ...route, want: { ...want, links: [] } }));
   }
 
   /**
@@ -574,8 +569,7 @@ export class NetworkDemand {
   #forwardRoute(route: DemandRoute, link: string | undefined): DemandRoute {
     const known = this.#forwardedRoutes.get(route);
     if (known !== undefined) return known;
-    const path = this.#forwardedPaths.get(route.path) ?? [this.options.broker, ...route.path];
-    this.#forwardedPaths.set(route.path, path);
+    const path = this.#forwardedPaths.getOrInsertComputed(route.path, () => [this.options.broker, ...route.path]);
     const { want } = route;
     const filters = want?.filters && [...want.filters, this.#neighbours.get(link!)!.filter.options];
     const forwarded = { ...route, path, ...(filters && { want: { ...want, filters } }) };

@@ -237,7 +237,7 @@ export class LinkConsumers implements ConsumerNode {
     );
     const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false, passedOver: null };
     this.#byKey.set(key, known);
-    this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
+    this.#byQueue.getOrInsertComputed(queue, () => new Map()).set(remote.link, known);
     consumer.dispatch.line.start(consumer);
   }
 

@@ -265,11 +265,8 @@ export class RemoteDemand {
   }
 
   #block(link: string, pattern: string, queue: string): void {
-    const byPattern = this.#blocked.get(link) ?? new Map<string, Set<string>>();
-    const queues = byPattern.get(pattern) ?? new Set<string>();
-    queues.add(queue);
-    byPattern.set(pattern, queues);
-    this.#blocked.set(link, byPattern);
+    const byPattern = this.#blocked.getOrInsertComputed(link, () => new Map());
+    byPattern.getOrInsertComputed(pattern, () => new Set()).add(queue);
   }
 
   #resumeSome(link: string, queues: Set<string>): void {
