@@ -40,7 +40,7 @@ export function explainDistrust(socket: TLSSocket, required: boolean = true): Ne
 
 const REASONS: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'the peer requires a certificate'],
-  ['ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', 'the peer rejects the certificate, or requires one'],
+  ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', 'the peer rejects the certificate, or requires one'],
   ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'the peer does not trust the authority that signed the certificate'],
   ['ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE', 'it has no certificate'],
   ['ERR_SSL_WRONG_VERSION_NUMBER', 'it does not use TLS'],

@@ -43,10 +43,8 @@ interface TlsListener {
 }
 
 async function listening(t: Test, tls: MutualTls): Promise<TlsListener> {
-  let take: (connection: Connection) => void = () => {};
-  let turnAway: (error: NetworkError) => void = () => {};
-  const accepted = new Promise<Connection>((resolve) => (take = resolve));
-  const untrusted = new Promise<NetworkError>((resolve) => (turnAway = resolve));
+  const { promise: accepted, resolve: take } = Promise.withResolvers<Connection>();
+  const { promise: untrusted, resolve: turnAway } = Promise.withResolvers<NetworkError>();
   const onUntrusted = (_remote: Address, error: NetworkError): void => turnAway(error);
   const listener = await new NodeNetwork().listen(
     LOOPBACK,
@@ -130,6 +128,22 @@ t.test('a client without a certificate is refused', async (t) => {
   socket.destroy();
 });
 
+for (const [alert, message] of [
+  [42, /: the peer rejects the certificate, or requires one$/],
+  [48, /: the peer does not trust the authority that signed the certificate$/],
+  [116, /: the peer requires a certificate$/],
+] as const) {
+  t.test(`the alert ${alert} of a peer is explained`, async (t) => {
+    // A record with a fatal alert (RFC 8446 §5.1, §6).
+    const record = Uint8Array.of(21, 3, 3, 0, 2, 2, alert);
+    const peer = createServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(record)));
+    await once(peer.listen(0, LOOPBACK.host), 'listening');
+    t.teardown(() => peer.close());
+    const address = { ...LOOPBACK, port: (peer.address() as AddressInfo).port };
+    await t.rejects(dial(address, b), { code: 'untrusted', message });
+  });
+}
+
 t.test('a client without TLS is refused', async (t) => {
   const { address, untrusted } = await listening(t, a);
   await dial(address);
@@ -139,8 +153,7 @@ t.test('a client without TLS is refused', async (t) => {
 t.test('a client that connects and closes at once is not reported as untrusted', async (t) => {
   const network = new NodeNetwork();
   let reports = 0;
-  let accept: () => void = () => {};
-  const accepted = new Promise<void>((resolve) => (accept = resolve));
+  const { promise: accepted, resolve: accept } = Promise.withResolvers<void>();
   const listener = await network.listen(
     LOOPBACK,
     (connection) => {
