@@ -43,12 +43,25 @@ export function readSecretFile(path: string, source: string): Buffer {
 
 /**
  * Returns the limit of V8's old generation. The heap limit that V8 reports (`limitBytes`) also includes the young
- * generation, which holds nothing that lasts, and which adds almost a tenth in Node.js 24. Without options, the old
+ * generation, which holds nothing that lasts, and which adds up to a tenth. Without options, the old
  * generation has half of the memory, at least 256 MiB, and at most 2 or 4 GiB.
  */
 export function oldGenerationOf(limitBytes: number, memoryBytes: number): number {
   const defaults = [Math.max(2 ** 28, memoryBytes / 2), 2 ** 31, 2 ** 32];
   return Math.min(limitBytes, ...defaults.filter((bytes) => limitBytes <= 1.1 * bytes));
+}
+
+/**
+ * Returns the size of the old generation that options of Node.js ask for; null without such an option. V8 cannot be
+ * asked, because it reports only the sum of both generations. A percentage overrides a size, in whichever order.
+ */
+function requestedOldGeneration(): number | null {
+  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').replaceAll('_', '-').replaceAll('"', '');
+  const lastValue = (pattern: RegExp): number => Number([...options.matchAll(pattern)].at(-1)?.[1]);
+  const percent = lastValue(/--max-old-space-size-percentage[= ]+(\S+)/g);
+  if (percent > 0) return Math.floor((memoryKnownToRuntime() / 2 ** 20) * (percent / 100)) * 2 ** 20;
+  const mebibytes = lastValue(/--max-old-space-size=(\d+)/g);
+  return mebibytes > 0 ? mebibytes * 2 ** 20 : null;
 }
 
 /**
@@ -58,12 +71,10 @@ export function measureMemory(memoryBytes: number = usableMemory()): {
   readonly memoryBytes: number;
   readonly heapBytes: number;
 } {
-  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
   const limit = oldGenerationOf(getHeapStatistics().heap_size_limit, memoryKnownToRuntime());
-  // By itself, Node.js would give a container of 256 MiB a heap of the same size, and `--max-old-space-size` can ask
-  // for even more. So only half of the memory counts as heap, or with that option at most three quarters.
-  const wanted = mebibytes === undefined ? memoryBytes / 2 : Number(mebibytes) * 2 ** 20;
+  // By itself, Node.js would give a container of 256 MiB a heap of the same size, and an option can ask for even
+  // more. So only half of the memory counts as heap, or with an option at most three quarters.
+  const wanted = requestedOldGeneration() ?? memoryBytes / 2;
   const heapBytes = Math.min(wanted, limit, 0.75 * memoryBytes);
   return { memoryBytes, heapBytes: Math.max(heapBytes / 4, heapBytes - programHeapBytes) };
 }
