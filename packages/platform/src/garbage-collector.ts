@@ -28,8 +28,8 @@ export class GarbageCollector {
     // Without this flag, one collection that finds many messages in flight would make V8 create all later messages in
     // the old generation.
     setFlagsFromString('--no-allocation-site-pretenuring');
-    // From 80 % of the heap on, V8 would end the process after a few collections that free little. The node's own
-    // `memorySteps` let the heap grow beyond that.
+    // From 95 % of the heap on, V8 would end the process after a few collections that free little. The last of
+    // `memorySteps` begins at 90 %, but a burst between two measurements can take the heap beyond 95 %.
     setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   }
 
@@ -59,7 +59,7 @@ export class GarbageCollector {
 
   /**
    * Frees the garbage of the young generation, which usually takes less than a millisecond. But if a full collection is
-   * running, Node.js 24 and later finish all its remaining steps in one pause.
+   * running, V8 finishes all its remaining steps in one pause.
    */
   collectYoung(): void {
     this.#collect({ type: 'minor' });

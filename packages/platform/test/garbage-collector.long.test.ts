@@ -88,15 +88,17 @@ t.test('a minor collection that is requested for the next turn frees young buffe
   t.ok(before - process.memoryUsage().arrayBuffers > mebibyte / 2);
 });
 
-t.test('a process survives collections that free nothing just below the last step of pressure', async (t) => {
+t.test('a process survives collections that free nothing in an almost full heap', async (t) => {
   const program = `
     import { GarbageCollector } from '${new URL('../src/garbage-collector.js', import.meta.url).href}';
     const collector = new GarbageCollector(8);
     const kept = [];
+    const missingBytes = () => 0.96 * 128 * ${mebibyte} - process.memoryUsage().heapUsed;
     do {
-      for (let i = 0; i < 500; i++) kept.push(Array(500).fill(i));
+      // An array takes 4 kB, so each round adds half of what is missing.
+      for (let left = Math.max(10, missingBytes() / 8000); left > 0; left--) kept.push(Array(500).fill(0));
       collector.collect();
-    } while (process.memoryUsage().heapUsed < 0.86 * 128 * ${mebibyte});
+    } while (missingBytes() > 0);
     for (let i = 0; i < 20; i++) collector.collect();
     console.log(kept.length > 0);`;
   const args = ['--max-old-space-size=128', '--input-type=module', '--eval', program];
