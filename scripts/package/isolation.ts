@@ -44,7 +44,6 @@ export const isolatedModules: Plugin = {
   resolveId: {
     order: 'pre',
     handler(id, importer) {
-      if (importer?.startsWith(builtin) === true && isBuiltin(id)) return { id, external: true };
       if (absentModules.has(id)) return absent + id;
       if (!isBuiltin(id)) return null;
       const name = id.replace(/^node:/, '');
@@ -57,8 +56,8 @@ export const isolatedModules: Plugin = {
     const name = `node:${id.slice(builtin.length)}`;
     if (name === 'node:timers/promises')
       return `module.exports = require(${JSON.stringify(realGlobals)}).timerPromises;`;
-    // An application that is bundled as an ES module has no `require`. An old Node.js gets as far as the version check.
-    return `module.exports = process.getBuiltinModule?.('${name}') ?? require('${name}');`;
+    // An application that is bundled as an ES module has no `require`.
+    return `module.exports = process.getBuiltinModule('${name}');`;
   },
   transform(code, id) {
     if (id === realGlobals) return null;

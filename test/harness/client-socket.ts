@@ -60,7 +60,7 @@ export class ClientSocket {
   /** Rejects if the connection or the WebSocket handshake fails. */
   static async open(options: ClientSocketOptions): Promise<ClientSocket> {
     const tcp = connect({ host: '127.0.0.1', port: options.port, noDelay: true });
-    // The HTTP client of Node.js 24 refuses a connected socket with unread input, such as the node's TLS handshake.
+    // The HTTP client of Node.js refuses a connected socket with unread input, such as the node's TLS handshake.
     const socket = new ClientSocket(tcp, options);
     await once(tcp, 'connect');
     socket.#ports.own = tcp.localPort!;

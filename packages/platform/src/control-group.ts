@@ -14,7 +14,7 @@ export function readIfPresent(path: string): string {
 }
 
 /** Returns the folders of the process's group (cgroup v2) and of those above it, its own last. */
-export function controlGroupFolders(read: ReadFile): readonly string[] {
+function controlGroupFolders(read: ReadFile): readonly string[] {
   return foldersDownTo('/sys/fs/cgroup', /^0::(.*?)\/?$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '');
 }
 

@@ -1,6 +1,4 @@
-import { execFile } from 'node:child_process';
 import { constants, fdatasyncSync, writevSync } from 'node:fs';
-import type { StatsFs } from 'node:fs';
 import { mkdir, open, readdir, rename, statfs, unlink } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +13,6 @@ const FLAGS = { read: 'r', update: 'r+', create: 'wx+' } as const;
 const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']);
 const NO_STATFS: ReadonlySet<string> = new Set(['ENOSYS', 'ENOTSUP']);
 const UNKNOWN_SPACE: DiskSpace = { totalBytes: Infinity, freeBytes: Infinity };
-const usualBlockBytes = 4096;
 /** IOV_MAX on Linux: `writev` refuses a longer vector. */
 export const chunksPerWrite = 1024;
 /** Maximum size of a single read: Node.js aborts the process for a read of 2 GiB. */
@@ -23,7 +20,7 @@ const readBytesMax = 1024 ** 3;
 
 /**
  * Closes the handles of files that their users have dropped after an error. If the garbage collector closed them,
- * Node.js would end the process from version 25 on.
+ * Node.js would end the process.
  */
 const droppedFiles = new FinalizationRegistry<FileHandle>((handle) => void handle.close().catch(() => {}));
 
@@ -44,18 +41,6 @@ async function withDiskErrors<T>(operation: string, path: string, work: () => Pr
   }
 }
 
-/**
- * Returns the unit of the block counts of `statfs`. On Linux that is `frsize`, which not every version of Node.js
- * reports. `bsize` is the best size of a transfer. It is usually the same, but much larger in the shared folders of
- * virtual machines. So if `bsize` is unusually large, the program `stat` is asked for `frsize`.
- */
-function findBlockBytes(directory: string, bsize: number): Promise<number> {
-  if (process.platform !== 'linux' || bsize <= usualBlockBytes) return Promise.resolve(bsize);
-  return new Promise<number>((resolve) => {
-    execFile('stat', ['-f', '-c', '%S', '--', directory], (_, output) => resolve(Number(output) || bsize));
-  }).catch(() => bsize);
-}
-
 /** What the files of a disk share. */
 interface DiskHooks {
   readonly shortWork: InlineIoPolicy;
@@ -69,7 +54,6 @@ interface DiskHooks {
 export class NodeDisk implements Disk {
   readonly #root: string;
   readonly #hooks: DiskHooks;
-  #blockBytes: Promise<number> | null = null;
 
   /** `root` must exist. `onSynced` is called after each sync with its duration. */
   constructor(root: string, onSynced: (tookMs: number) => void = () => {}) {
@@ -154,15 +138,14 @@ export class NodeDisk implements Disk {
   space(): Promise<DiskSpace> {
     return withDiskErrors('space', '.', async () => {
       this.#hooks.requireAccess();
-      const found: (StatsFs & { readonly frsize?: number }) | null = await statfs(this.#root).catch(
-        (error: unknown) => {
-          if (NO_STATFS.has(codeOf(error))) return null;
-          throw error;
-        },
-      );
+      const found = await statfs(this.#root).catch((error: unknown) => {
+        if (NO_STATFS.has(codeOf(error))) return null;
+        throw error;
+      });
       if (found === null || found.blocks === 0) return UNKNOWN_SPACE;
-      const { bsize, frsize, blocks, bfree, bavail } = found;
-      const blockBytes = frsize || (await (this.#blockBytes ??= findBlockBytes(this.#root, bsize)));
+      // The counts are in units of `frsize`. `bsize` is the best size of a transfer, which is much larger in the shared
+      // folders of virtual machines.
+      const { frsize: blockBytes, blocks, bfree, bavail } = found;
       // Blocks reserved for the superuser do not count.
       const totalBytes = (blocks - bfree + bavail) * blockBytes;
       return totalBytes > 0 ? { totalBytes, freeBytes: bavail * blockBytes } : UNKNOWN_SPACE;

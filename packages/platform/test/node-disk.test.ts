@@ -57,9 +57,9 @@ const unknown = { totalBytes: Infinity, freeBytes: Infinity };
 const blocks = { blocks: 100, bfree: 50, bavail: 50 };
 
 for (const [name, statfs, expected] of [
-  ['no blocks', async () => ({ bsize: 512, blocks: 0, bfree: 0, bavail: 0 }), unknown],
+  ['no blocks', async () => ({ frsize: 512, blocks: 0, bfree: 0, bavail: 0 }), unknown],
   ['nothing', failWith('ENOSYS'), unknown],
-  ['no free blocks', async () => ({ bsize: 10, blocks: 9, bfree: 0, bavail: 0 }), { totalBytes: 90, freeBytes: 0 }],
+  ['no free blocks', async () => ({ frsize: 10, blocks: 9, bfree: 0, bavail: 0 }), { totalBytes: 90, freeBytes: 0 }],
   ['two sizes of blocks', async () => ({ ...blocks, bsize: 1000, frsize: 10 }), { totalBytes: 1000, freeBytes: 500 }],
 ] as const) {
   t.test(`the space of a file system that reports ${name}`, async (t) => {
@@ -67,13 +67,6 @@ for (const [name, statfs, expected] of [
     t.same(await new NodeDisk(t.testdir({})).space(), expected);
   });
 }
-
-t.test('a large size of transfers is not the size of blocks, also if Node.js reports no other', async (t) => {
-  const directory = t.testdir({});
-  const { bsize } = await fs.promises.statfs(directory);
-  imitate(t, { statfs: async () => ({ ...blocks, bsize: 256 * bsize }) });
-  t.same(await new NodeDisk(directory).space(), { totalBytes: 100 * bsize, freeBytes: 50 * bsize });
-});
 
 t.test('a file that its user has dropped is closed, and not by the garbage collector', async (t) => {
   const { open } = fs.promises;

@@ -32,7 +32,6 @@ export class SocketStream<Failure extends Error = Error> implements ClientStream
    */
   constructor(socket: Socket, explain: (error: Error) => Failure, remote: BrokerEndpoint | null = null) {
     this.socket = socket;
-    // Before Node.js 24, `tls.connect` ignores the option `noDelay`.
     socket.setNoDelay(true);
     const addresses = addressesOf(socket);
     this.remote = remote ?? addresses.remote;

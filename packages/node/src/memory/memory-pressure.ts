@@ -52,7 +52,7 @@ const crowdedShare = 1 / 4;
 const fewQueues = 100;
 /**
  * The memory that a subscription to a pattern takes for a moment, besides its consumer, to deliver the first message of
- * a queue. Together they take about 4.7 KiB on Node.js 26, and 3.5 KiB on Node.js 24.
+ * a queue. Together they take about 4.7 KiB.
  */
 const firstDeliveryBytes = 2048;
 

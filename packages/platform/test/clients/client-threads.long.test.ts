@@ -54,12 +54,9 @@ t.test('auto is 0 below four cores, and otherwise half of the cores, at most 4',
   );
 });
 
-t.test('the CPU limit of a control group, or of one above it, reduces the cores', async (t) => {
+t.test('the CPU limit of a container with cgroup v1 reduces the cores', async (t) => {
   const cores = (files: Record<string, string>): number => usableCores((path) => files[path] ?? '');
-  const own = { '/proc/self/cgroup': '0::/a/b\n', '/sys/fs/cgroup/a/b/cpu.max': 'max 100000\n' };
-  t.ok(cores(own) >= 1);
-  t.equal(cores({ ...own, '/sys/fs/cgroup/a/cpu.max': '50000 100000\n' }), 0.5);
-  t.equal(cores({ '/proc/self/cgroup': '0::/\n', '/sys/fs/cgroup/cpu.max': '25000 100000\n' }), 0.25);
+  t.ok(cores({}) >= 1);
   const period = { '/sys/fs/cgroup/cpu/cpu.cfs_period_us': '100000\n' };
   t.equal(cores({ ...period, '/sys/fs/cgroup/cpu/cpu.cfs_quota_us': '75000\n' }), 0.75);
   t.equal(cores({ ...period, '/sys/fs/cgroup/cpu/cpu.cfs_quota_us': '-1\n' }), cores({}));
@@ -90,7 +87,7 @@ t.test('output of any size arrives whole and in order, also if many connections 
 
 t.test('a thread reads little ahead of a main thread that does not take the input', async (t) => {
   const transport = createTransport(t, { threads: 1 });
-  const { promise, resolve } = withResolvers<AcceptedConnection['connection']>();
+  const { promise, resolve } = Promise.withResolvers<AcceptedConnection['connection']>();
   const listener = await transport.listen({ host: '127.0.0.1', port: 0 }, resolve, noBudget);
   const socket = await tcp(t, listener.address);
   const connection = await promise;
@@ -105,12 +102,6 @@ t.test('a thread reads little ahead of a main thread that does not take the inpu
   t.ok(received > 0 && received < 1.25 * mebibyte, `${received} bytes were waiting`);
   await until(() => received === 64 * mebibyte);
 });
-
-function withResolvers<T>(): { promise: Promise<T>; resolve: (value: T) => void } {
-  let resolve: (value: T) => void = () => {};
-  const promise = new Promise<T>((given) => (resolve = given));
-  return { promise, resolve };
-}
 
 t.test('a paused connection learns of a reset', async (t) => {
   const made = await openListener(t, { threads: 1 });

@@ -202,7 +202,7 @@ export function findMissingPeerRoot(files: readonly CertificateFile[]): string |
   return findMissingRoot(authorities, findSigners(certificate.pem, authorities.pem));
 }
 
-/** Depending on the version of Node.js, an empty name is '' or undefined. */
+/** An empty name is undefined in Node.js 26.4, and '' in later releases. */
 function formatName(name: string | undefined): string {
   return name === undefined || name === '' ? 'a certificate without a name' : `'${name.replaceAll('\n', ', ')}'`;
 }

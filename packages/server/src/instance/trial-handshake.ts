@@ -1,4 +1,4 @@
-import { Duplex } from 'node:stream';
+import { duplexPair } from 'node:stream';
 import { connect, createServer } from 'node:tls';
 
 import type { CertificateFile } from './certificate-alarms.ts';
@@ -18,8 +18,7 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
     ca: Buffer.from(authorities.pem),
     minVersion: 'TLSv1.3',
   } as const;
-  const clientSide: Duplex = createPipeEnd(() => serverSide);
-  const serverSide: Duplex = createPipeEnd(() => clientSide);
+  const [clientSide, serverSide] = duplexPair();
   const refusal = await new Promise<string | null>((resolve) => {
     const fail = (error: Error): void => resolve(error.message);
     const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false }, (socket) => {
@@ -32,17 +31,4 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
   clientSide.destroy();
   serverSide.destroy();
   return refusal;
-}
-
-/** Returns one end of a pipe in memory. `duplexPair` of Node.js would do, but version 22 has it only from 22.6 on. */
-function createPipeEnd(otherEnd: () => Duplex): Duplex {
-  return new Duplex({
-    read() {},
-    write(chunk: Buffer, _encoding, done) {
-      queueMicrotask(() => {
-        otherEnd().push(chunk);
-        done();
-      });
-    },
-  });
 }

@@ -48,7 +48,7 @@ export async function exchangeWithin<T>(timeoutMs: number, run: (keep: KeepSocke
   } finally {
     isOver = true;
     clearTimeout(timer);
-    // Node.js 20 crashes if a socket is destroyed before the TLS socket on top of it, right after the handshake.
+    // A TLS socket is destroyed before the socket beneath it.
     for (const socket of sockets.toReversed()) socket.destroy();
   }
 }

@@ -1,7 +1,7 @@
-/** What this machine and this version of Node.js offer for client threads. */
+/** What this machine offers for client threads. */
 import { availableParallelism } from 'node:os';
 
-import { controlGroupFolders, readIfPresent } from '../../control-group.ts';
+import { readIfPresent } from '../../control-group.ts';
 import type { ReadFile } from '../../control-group.ts';
 
 /** Below this number of cores, the threads would take CPU time from the main thread. */
@@ -29,15 +29,16 @@ export function countClientThreads(
 
 /** Whether the operating system distributes the clients of a port among the threads that listen on it. */
 export function canSharePorts(): boolean {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  return process.platform === 'linux' && (major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12));
+  return process.platform === 'linux';
 }
 
-/** Returns the cores of the machine, or fewer if a control group limits the CPU time, which Node.js 20 ignores. */
+/**
+ * Returns the cores of the machine, or fewer if a control group limits the CPU time. Node.js obeys the limits of
+ * cgroup v2, but overlooks that of a container with cgroup v1.
+ */
 export function usableCores(read: ReadFile = readIfPresent): number {
-  const limits = controlGroupFolders(read).map((folder) => read(`${folder}/cpu.max`));
-  limits.push(`${read('/sys/fs/cgroup/cpu/cpu.cfs_quota_us')} ${read('/sys/fs/cgroup/cpu/cpu.cfs_period_us')}`);
-  // A limit is the CPU time and the period in which it may be used.
-  const shares = limits.map((limit) => limit.split(/\s+/).map(Number)).map(([time = 0, period = 0]) => time / period);
-  return Math.min(availableParallelism(), ...shares.filter((share) => share > 0));
+  const folder = '/sys/fs/cgroup/cpu';
+  // The CPU time that may be used in each period. It is -1 without a limit.
+  const share = Number(read(`${folder}/cpu.cfs_quota_us`)) / Number(read(`${folder}/cpu.cfs_period_us`));
+  return Math.min(availableParallelism(), share > 0 ? share : Infinity);
 }
