@@ -58,10 +58,8 @@ function server(
 }
 
 t.test('a login is cancelled when its client closes the connection', async (t) => {
-  let asked = (): void => {};
-  let cancelled = (): void => {};
-  const isAsked = new Promise<void>((resolve) => (asked = resolve));
-  const isCancelled = new Promise<void>((resolve) => (cancelled = resolve));
+  const { promise: isAsked, resolve: asked } = Promise.withResolvers<void>();
+  const { promise: isCancelled, resolve: cancelled } = Promise.withResolvers<void>();
   const admin = server({
     admit() {
       asked();

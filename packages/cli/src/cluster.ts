@@ -165,12 +165,11 @@ export async function cluster(flags: ClusterFlags): Promise<void> {
   const { layout, plan } = createLayout(flags);
   const data = resolve(flags.data ?? (plan === null ? defaultClusterDirectory : defaultNetworkDirectory));
   const lock = await claimDirectory(data, layout, flags.fresh === true, plan?.shape);
-  let end: (failure: CommandError | null) => void = () => {};
-  const ended = new Promise<CommandError | null>((settle) => (end = settle));
+  const { promise: ended, resolve: end } = Promise.withResolvers<CommandError | null>();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => end(null));
   watchRunners(() => end(null));
   onOutputEnd(() => end(null));
-  const portProblem = await findTakenPort(layout);
+  const portProblem = findTakenPort(layout);
   if (portProblem !== null) {
     await lock.release();
     throw new CommandError(exitCodes.failed, portProblem);

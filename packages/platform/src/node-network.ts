@@ -1,5 +1,5 @@
 import dns from 'node:dns';
-import { connect, createServer, isIP } from 'node:net';
+import { BoundSocket, connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
@@ -112,19 +112,14 @@ export class NodeNetwork implements Network {
     });
   }
 
-  /**
-   * Tests whether the port can be bound, without listening on it. Node.js binds a socket that does not listen only when
-   * the socket connects, so the test socket connects to its own port.
-   */
+  /** Tests whether the port can be bound, without listening on it. False for a host name other than `localhost`. */
   isFree({ host, port }: Address): Promise<boolean> {
-    const localAddress = host === 'localhost' ? '127.0.0.1' : host;
-    if (isIP(localAddress) === 0) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      const socket = connect({ host: localAddress, port, localAddress, localPort: port });
-      socket.once('connect', () => socket.resetAndDestroy());
-      socket.on('error', (error: NodeJS.ErrnoException) => error.syscall === 'bind' && resolve(false));
-      socket.once('close', () => resolve(true));
-    });
+    try {
+      new BoundSocket({ host: host === 'localhost' ? '127.0.0.1' : host, port }).close();
+      return Promise.resolve(true);
+    } catch {
+      return Promise.resolve(false);
+    }
   }
 
   async connect(address: Address, timeoutMs: number, tls?: MutualTls): Promise<Connection> {

@@ -81,8 +81,7 @@ t.test('an HTTPS port closes although a connection has not begun its handshake',
 /** Sends a byte of a body every two seconds of a fake clock, or nothing. Returns when the port gives up, and its answer. */
 async function upload(bytes: number, isSilent: boolean, isRefused: boolean): Promise<[number, string] | null> {
   let timers: (() => void)[] = [];
-  let received!: (request: IncomingMessage) => void;
-  const arrived = new Promise<IncomingMessage>((resolve) => (received = resolve));
+  const { promise: arrived, resolve: received } = Promise.withResolvers<IncomingMessage>();
   const wait: RequestListener = (request, response) => {
     if (isRefused) response.writeHead(401).end();
     received(request);

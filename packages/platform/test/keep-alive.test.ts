@@ -76,8 +76,7 @@ t.test('a connection stays open if all data is acknowledged or few packets are l
   for (const unacknowledged of [null, { bytes: 5, unanswered: 1 }]) {
     const { socket } = await connection(t);
     let looks = 0;
-    let enough: () => void = () => {};
-    const looked = new Promise<void>((resolve) => (enough = resolve));
+    const { promise: looked, resolve: enough } = Promise.withResolvers<void>();
     const table = tableWith(socket, unacknowledged);
     const readTable = (): Promise<TcpTable> => {
       if (++looks === 50) enough();

@@ -17,8 +17,7 @@ interface Pair {
 
 async function connected(): Promise<Pair> {
   const network = new NodeNetwork();
-  let accept: (connection: Connection) => void = () => {};
-  const accepted = new Promise<Connection>((resolve) => (accept = resolve));
+  const { promise: accepted, resolve: accept } = Promise.withResolvers<Connection>();
   const listener = await network.listen({ host: '127.0.0.1', port: 0 }, (connection) => accept(connection));
   const sender = await network.connect(listener.address, 5000);
   return { sender, receiver: await accepted, close: () => listener.close() };

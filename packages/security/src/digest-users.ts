@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 import { hasLogins, realmsOf } from './security-settings.ts';
 import type { SecuritySettings } from './security-settings.ts';
@@ -29,7 +29,7 @@ export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string |
     ...realms,
     ...ofRestricted,
   ]);
-  return createHash('sha256').update(text).digest('base64');
+  return hash('sha256', text, 'base64');
 }
 
 function sorted(groups: readonly string[]): readonly string[] {

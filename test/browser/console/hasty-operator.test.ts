@@ -155,8 +155,7 @@ t.test('a purge in progress cannot be cancelled, and says so', async (t) => {
   await fill('/queue/slow', 2);
   await preview('queue/slow', 'Purge…', '2 messages will be deleted');
   const isPurge = ({ pathname }: URL): boolean => pathname.endsWith('slow/messages');
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => (release = resolve));
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   await page.route(isPurge, (route) => released.then(() => route.continue()));
   await opened.press('Purge');
   await shows('It cannot be cancelled any more');

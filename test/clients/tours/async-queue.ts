@@ -14,15 +14,3 @@ export class AsyncQueue<T> {
     return first ?? new Promise((resolve) => this.#waiting.push(resolve));
   }
 }
-
-/** A promise with the function that resolves it. */
-export interface Deferred {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-}
-
-export function deferred(): Deferred {
-  let resolve: () => void = () => undefined;
-  const promise = new Promise<void>((done) => (resolve = done));
-  return { promise, resolve };
-}

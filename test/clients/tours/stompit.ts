@@ -1,7 +1,7 @@
 import stompit from 'stompit';
 import type { Client, IncomingMessage } from 'stompit';
 
-import { AsyncQueue, deferred } from './async-queue.ts';
+import { AsyncQueue } from './async-queue.ts';
 import type { Arrival, Library, Session } from './tour.ts';
 
 async function receipted(say: (onReceipt: () => void) => void): Promise<void> {
@@ -19,7 +19,7 @@ function arrivalOf(client: Client, message: IncomingMessage, body: Uint8Array): 
 }
 
 function sessionOf(client: Client, resumed: () => Promise<Session>): Session {
-  const lost = deferred();
+  const lost = Promise.withResolvers<void>();
   client.on('error', lost.resolve);
   client.on('close', lost.resolve);
   return {

@@ -3,7 +3,7 @@ import type { IMessage, IStompSocket } from '@stomp/stompjs';
 import { TCPWrapper } from '@stomp/tcp-wrapper';
 import { WebSocket } from 'ws';
 
-import { AsyncQueue, deferred } from './async-queue.ts';
+import { AsyncQueue } from './async-queue.ts';
 import type { Arrival, Library, Session } from './tour.ts';
 
 let receipts = 0;
@@ -70,8 +70,8 @@ export const stompJs = (sockets: Sockets): Library => ({
     });
   },
   connect: async (ports, [heartbeatOutgoing, heartbeatIncoming]) => {
-    const lost = deferred();
-    let connected = deferred();
+    const lost = Promise.withResolvers<void>();
+    let connected = Promise.withResolvers<void>();
     const client = new Client({
       webSocketFactory: sockets(ports),
       connectHeaders,
@@ -80,7 +80,7 @@ export const stompJs = (sockets: Sockets): Library => ({
       reconnectDelay: 100,
       onConnect: () => connected.resolve(),
       onWebSocketClose: () => {
-        connected = deferred();
+        connected = Promise.withResolvers<void>();
         lost.resolve();
       },
       onStompError: ({ headers }) => console.log(`not ok ERROR ${headers['message']}`),

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -27,19 +27,10 @@ export function seedBatches(count: number): readonly (readonly number[])[] {
 }
 
 async function convertScenario({ files, isOneBroker }: Scenario): Promise<ReadonlyMap<string, string>> {
-  const directory = await mkdtemp(join(tmpdir(), 'conversion-'));
-  try {
-    for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
-    return (
-      await convertFiles(
-        Object.keys(files).map((name) => join(directory, name)),
-        {},
-        isOneBroker,
-      )
-    ).contents;
-  } finally {
-    await rm(directory, { recursive: true });
-  }
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'conversion-'));
+  for (const [name, text] of Object.entries(files)) await writeFile(join(directory.path, name), text);
+  const paths = Object.keys(files).map((name) => join(directory.path, name));
+  return (await convertFiles(paths, {}, isOneBroker)).contents;
 }
 
 /** Starts the converted broker with its settings, but on a free port, and without the link and the log. */

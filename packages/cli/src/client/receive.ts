@@ -122,8 +122,7 @@ async function consume(
   subscription: SubscribeOptions,
   createHandler: (finish: (error: unknown) => void) => (message: ReceivedMessage) => void,
 ): Promise<void> {
-  let finish: (error: unknown) => void = () => {};
-  const finished = new Promise<unknown>((resolve) => (finish = resolve));
+  const { promise: finished, resolve: finish } = Promise.withResolvers<unknown>();
   const client = await connectClient({ ...connection, onClosed: finish });
   const onMessage = createHandler(finish);
   onOutputEnd(() => finish(null));

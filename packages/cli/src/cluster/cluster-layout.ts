@@ -1,6 +1,5 @@
-import { once } from 'node:events';
 import { mkdirSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { BoundSocket } from 'node:net';
 import { join } from 'node:path';
 
 import { becomeOwnerOf, lockDataDirectory } from '@lockstep/platform';
@@ -79,23 +78,19 @@ export function nodeArguments(node: NodeLayout, layout: readonly NodeLayout[], d
   return ['start', ...nodeFlags, '--peer-listen', node.peers, '--members', members];
 }
 
-async function isFree(address: string): Promise<boolean> {
+function isFree(address: string): boolean {
   const [host, port] = address.split(':');
-  const server = createServer();
   try {
-    server.listen({ host, port: Number(port) });
-    await once(server, 'listening');
+    new BoundSocket({ host: host!, port: Number(port) }).close();
+    return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
     throw error;
   }
-  server.close();
-  await once(server, 'close');
-  return true;
 }
 
 /** Describes the first port that another program uses; null when all are free. */
-export async function findTakenPort(layout: readonly NodeLayout[]): Promise<string | null> {
+export function findTakenPort(layout: readonly NodeLayout[]): string | null {
   for (const { id, stomp, ws, openwire, peers, admin } of layout) {
     const uses = [
       { address: stomp, what: 'STOMP', flag: '--stomp' },
@@ -105,7 +100,7 @@ export async function findTakenPort(layout: readonly NodeLayout[]): Promise<stri
       { address: admin, what: 'admin', flag: '--admin' },
     ];
     for (const { address, what: use, flag } of uses) {
-      if (!(await isFree(address))) {
+      if (!isFree(address)) {
         const port = address.split(':')[1];
         return `port ${port}, the ${use} port of node ${id} (${flag} ${address}), is in use by another program; select other ports with --base-port`;
       }

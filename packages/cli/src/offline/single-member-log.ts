@@ -222,7 +222,7 @@ export class SingleMemberLog {
    * master does that.
    */
   async beginOrigin(random: Random): Promise<void> {
-    await this.#propose(beginRecordsCommand(Buffer.from(random.bytes(8)).toString('hex')));
+    await this.#propose(beginRecordsCommand(random.bytes(8).toHex()));
     await this.flush();
   }
 

@@ -37,8 +37,7 @@ for (const what of ['run', 'pause'] as const) {
 t.test('a node can be killed or stopped, and its output is appended to the log file', async (t) => {
   const logFile = join(t.testdir({}), 'log');
   const start = async (): Promise<{ node: NodeProcess; ends: Promise<string> }> => {
-    let ended: (how: string) => void = () => {};
-    const ends = new Promise<string>((resolve) => (ended = resolve));
+    const { promise: ends, resolve: ended } = Promise.withResolvers<string>();
     const node = await new Promise<NodeProcess>((resolve) => {
       const made: NodeProcess = new NodeProcess({
         command: [process.execPath, pathOf('waiting-program.js')],

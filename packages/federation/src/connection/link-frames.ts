@@ -156,7 +156,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   if (carried.redelivered === true) writer.header('lockstep-redelivered', 'true');
   if (origin !== '') writer.header('lockstep-origin', origin);
   if (to.length > 0) writer.header('lockstep-to', to.map(([broker, number]) => `${broker} ${number}`).join(','));
-  if (attributes !== null) writer.header('lockstep-attributes', toHex(encodeAttributes(attributes)));
+  if (attributes !== null) writer.header('lockstep-attributes', encodeAttributes(attributes).toHex());
   if (home) writer.header('lockstep-home', `${home.broker} ${home.queue}`);
   if (home?.topic) writer.header('lockstep-home-topic', home.topic);
   // A client cannot fake these two headers, because it can't send `dead-letter-reason`.
@@ -211,7 +211,7 @@ function readCarried(frame: Frame): ForwardedMessage | null {
   const envelope = frame.naturalNumber('lockstep-envelope');
   const to = readAddressees(frame.header('lockstep-to'));
   const hex = frame.header('lockstep-attributes');
-  const attributes = hex === undefined ? null : decodeAttributes(fromHex(hex));
+  const attributes = hex === undefined ? null : readAttributes(hex);
   if (destination === undefined || timestampMs === null || envelope === null || envelope > 0xff) return null;
   if (to === null || attributes === undefined) return null;
   const path = steady.path.read(frame) ?? [];
@@ -290,24 +290,7 @@ function readAddressees(text: string | undefined): readonly ForwardingTarget[] |
   return to;
 }
 
-const hexPairs = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
-
-function toHex(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += hexPairs[byte]!;
-  return text;
-}
-
-/** If the text is not hexadecimal, returns a byte that no encoded attributes begin with, so that decoding fails. */
-function fromHex(text: string): Uint8Array {
-  if (!/^(?:[0-9a-f]{2})*$/.test(text)) return Uint8Array.of(0xff);
-  const bytes = new Uint8Array(text.length / 2);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = 16 * hexDigitAt(text, 2 * i) + hexDigitAt(text, 2 * i + 1);
-  return bytes;
-}
-
-/** The digit must be 0 to 9 (up to 0x39) or a to f (from 0x61). */
-function hexDigitAt(text: string, index: number): number {
-  const code = text.charCodeAt(index);
-  return code <= 0x39 ? code - 0x30 : code - 0x61 + 10;
+/** Undefined: the text is not hexadecimal, or its bytes are not attributes. */
+function readAttributes(hex: string): ReturnType<typeof decodeAttributes> {
+  return /^(?:[0-9a-f]{2})*$/.test(hex) ? decodeAttributes(Uint8Array.fromHex(hex)) : undefined;
 }

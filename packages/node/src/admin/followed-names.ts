@@ -48,8 +48,8 @@ export class FollowedNames {
 
   #nextReading(isUrgent: boolean): Promise<Names> {
     if (this.#next === null) {
-      let begin!: () => void;
-      const names = new Promise<void>((resolve) => (begin = resolve)).then(() => this.#readAfterRunning());
+      const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
+      const names = begun.then(() => this.#readAfterRunning());
       this.#next = { names, begin, timer: this.#clock.setTimer(this.#pauseMs, begin) };
     }
     if (isUrgent) this.#next.begin();

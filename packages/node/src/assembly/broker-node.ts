@@ -74,7 +74,7 @@ export class BrokerNode implements RunningNode {
     this.#options = options;
     this.#limits = nodeLimits(options.limits);
     const sessionIds = new SessionIds(node, options.random);
-    const run = toHex(options.random.bytes(16));
+    const run = options.random.bytes(16).toHex();
     const turns = new InputScheduler(clock);
     this.#topicDrops = new TopicDrops(clock, options.log, (name) => this.#broker.replica.generationOf(name));
 
@@ -387,8 +387,4 @@ export class BrokerNode implements RunningNode {
     assert(this.#log !== null, 'the replicated log is used before it is open');
     return this.#log;
   }
-}
-
-function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

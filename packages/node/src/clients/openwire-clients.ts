@@ -45,8 +45,7 @@ export class OpenWireClients {
     let served: StompConnection;
     const connection = this.#translate(transport, () => served);
     const startNext = (): void => {
-      let noteClosed!: () => void;
-      const closed = new Promise<void>((resolve) => (noteClosed = resolve));
+      const { promise: closed, resolve: noteClosed } = Promise.withResolvers<void>();
       const onSessionClosed = (): void => {
         noteClosed();
         if (!connection.awaitsSession) return onClosed();

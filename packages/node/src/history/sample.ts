@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 
 import { sortInSteps } from '@lockstep/kernel';
@@ -35,7 +35,7 @@ const rowBytes = 24;
  * cryptographic, so that a user cannot easily choose a name that shows another queue's history.
  */
 export function keyOf(name: string): number {
-  return createHash('sha256').update(name).digest().readUIntLE(0, 6);
+  return hash('sha256', name, 'buffer').readUIntLE(0, 6);
 }
 
 /**

@@ -318,8 +318,7 @@ for (const threads of [0, 1])
     const network = createTransport(t, { proxyProtocol: true, threads });
     const connections: Connection[] = [];
     const address = { host: '127.0.0.1', port: 0 };
-    let tookOne: () => void = () => {};
-    const took = new Promise<void>((resolve) => (tookOne = resolve));
+    const { promise: took, resolve: tookOne } = Promise.withResolvers<void>();
     const listener = await network.listen(
       address,
       (connection) => {

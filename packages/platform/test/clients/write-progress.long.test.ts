@@ -37,8 +37,7 @@ for (const transport of ['tcp', 'ssl', 'ws', 'wss']) {
         webSocket: transport.startsWith('ws') ? anyOrigin() : null,
         ...(transport === 'ssl' || transport === 'wss' ? { tls } : {}),
       });
-      let accept: (connection: Connection) => void;
-      const accepted = new Promise<Connection>((resolve) => (accept = resolve));
+      const { promise: accepted, resolve: accept } = Promise.withResolvers<Connection>();
       const address = { host: '127.0.0.1', port: 0 };
       const listener = await listeners.listen(address, (one) => accept(one), new InputBudget(Infinity));
       const client = (await dial(transport, listener.address.port)).on('error', () => {});

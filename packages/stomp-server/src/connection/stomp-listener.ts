@@ -139,7 +139,7 @@ export class SessionIds {
   #count = 0;
 
   constructor(node: NodeId, random: Random) {
-    const stamp = Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('');
+    const stamp = random.bytes(8).toHex();
     this.#prefix = `${node.replace(/[^A-Za-z0-9._-]/g, '_')}-${stamp}`;
   }
 

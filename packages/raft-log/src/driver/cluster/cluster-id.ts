@@ -2,5 +2,5 @@ import type { Random } from '@lockstep/kernel';
 
 /** Returns a random id: 128 bits in hexadecimal. */
 export function makeClusterId(random: Random): string {
-  return [...random.bytes(16)].map((byte) => byte.toString(16).padStart(2, '0')).join('');
+  return random.bytes(16).toHex();
 }

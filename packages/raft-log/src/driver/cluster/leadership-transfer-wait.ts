@@ -32,8 +32,7 @@ export class LeadershipTransferWait {
    */
   start(start: () => void): Promise<boolean> {
     if (this.#pending === null) {
-      let resolve: (handedOver: boolean) => void = () => {};
-      const result = new Promise<boolean>((done) => (resolve = done));
+      const { promise: result, resolve } = Promise.withResolvers<boolean>();
       this.#pending = { startedMs: this.#clock.monotonicMs(), result, resolve };
       start();
     }

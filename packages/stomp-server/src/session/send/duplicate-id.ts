@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { isTopic, plainName } from '@lockstep/kernel';
 
@@ -99,7 +99,7 @@ export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
  * with the same key.
  */
 export function privateDuplicateKey(key: string, user: string | null, body: Uint8Array): string {
-  const owner = user ?? SEPARATOR + createHash('sha256').update(body).digest().toString('base64', 0, 18);
+  const owner = user ?? SEPARATOR + hash('sha256', body, 'buffer').toString('base64', 0, 18);
   return `${key}${SEPARATOR}${SEPARATOR}${owner}`;
 }
 
