@@ -107,6 +107,9 @@ importers:
       stompit:
         specifier: ^1.0.0
         version: 1.0.0
+      ws:
+        specifier: ^8.23.4
+        version: 8.23.4
 
   packages/admin:
     dependencies:

@@ -1,4 +1,5 @@
 import { Client } from '@stomp/stompjs';
+import { WebSocket } from 'ws'; // Node.js only: browsers have WebSocket
 
 const nodes = ['ws://127.0.0.1:61614', 'ws://127.0.0.1:61624', 'ws://127.0.0.1:61634'];
 let attempts = Math.floor(Math.random() * nodes.length);

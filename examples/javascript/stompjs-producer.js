@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'; // browsers have crypto.randomUUID()
 import { createInterface } from 'node:readline';
 import { Client } from '@stomp/stompjs';
+import { WebSocket } from 'ws'; // Node.js only: browsers have WebSocket
 
 const nodes = ['ws://127.0.0.1:61614', 'ws://127.0.0.1:61624', 'ws://127.0.0.1:61634'];
 const unconfirmed = new Map(); // messages by duplicate-id, in the order in which they were sent
