@@ -7,7 +7,7 @@ import { Report } from 'c8';
 
 import { commandOf, print } from './shared/command-line.ts';
 
-const root = join(import.meta.dirname, '../..');
+const root = join(import.meta.dirname, '..');
 /** Git ignores this folder. */
 const folder = '.tap/coverage';
 const counters = join(root, folder, 'counters');
@@ -30,22 +30,19 @@ const [named] = program.processedArgs;
 
 /** Returns whether all tests have passed. */
 function runTests(paths: readonly string[]): boolean {
-  const { status } = spawnSync(
-    process.execPath,
-    ['scripts/build/testing/run-suite.js', 'unit,long,scenarios', ...paths],
-    {
-      cwd: root,
-      env: { ...process.env, SHORT_RUN: '1', NODE_V8_COVERAGE: counters },
-      stdio: 'inherit',
-    },
-  );
+  const { status } = spawnSync(process.execPath, ['scripts/testing/run-suite.ts', 'unit,long,scenarios', ...paths], {
+    cwd: root,
+    // V8 does not count the blocks of functions from the compile cache.
+    env: { ...process.env, SHORT_RUN: '1', NODE_DISABLE_COMPILE_CACHE: '1', NODE_V8_COVERAGE: counters },
+    stdio: 'inherit',
+  });
   return status === 0;
 }
 
 /** Writes the pages, and returns the counts for each source file by its absolute path. */
 async function writeReport(): Promise<Readonly<Record<string, FileSummary>>> {
   const options = {
-    include: packages.map((name) => `packages/${name}/build/src/**`),
+    include: packages.map((name) => `packages/${name}/src/**`),
     exclude: [],
     reporter: ['html', 'json-summary'],
     reportsDirectory: join(root, folder),

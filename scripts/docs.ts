@@ -9,7 +9,7 @@ import { commandOf, print } from './shared/command-line.ts';
 
 /** The results of networks are recorded only in the page, so they are read from it. */
 function compatibilityPage(): string {
-  const page = readFileSync(new URL('../../docs/reference/compatibility.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../docs/reference/compatibility.md', import.meta.url), 'utf8');
   return pageOf(readOutcomes(), parseNetworks(page));
 }
 
@@ -25,6 +25,6 @@ commandOf(
   `Writes the documents that are made from the program: ${Object.keys(documents).join(', ')}.`,
 ).parse();
 for (const [file, textOf] of Object.entries(documents)) {
-  writeFileSync(new URL(`../../${file}`, import.meta.url), textOf());
+  writeFileSync(new URL(`../${file}`, import.meta.url), textOf());
   print(`wrote ${file}`);
 }

@@ -10,12 +10,11 @@ import { NightlyRecord } from './nightly/record.ts';
 import { pendingPieces, runPieces, summarise, unfinishedExitCode } from './nightly/run-pieces.ts';
 import type { PieceOutcome } from './nightly/run-pieces.ts';
 import { Argument, commandOf, decimal, print } from './shared/command-line.ts';
-import { cleanStale } from './testing/clean-stale.ts';
 import { prepare } from './testing/prepare.ts';
 import { ProcessRunner } from './testing/run-files.ts';
 import { TapReport } from './testing/tap-report.ts';
 
-const root = join(import.meta.dirname, '../..');
+const root = join(import.meta.dirname, '..');
 
 const program = commandOf(
   'nightly',
@@ -47,7 +46,6 @@ async function runPiece(runner: ProcessRunner, piece: Piece): Promise<PieceOutco
 
 // The tests inherit this variable.
 process.env['SHORT_RUN'] = '0';
-cleanStale(root);
 // The first seed lies above the seeds of the gate, and above the known seeds.
 const record = new NightlyRecord(root, randomInt(1000, 1_000_000) * 1000, restart);
 const pieces = planPieces({

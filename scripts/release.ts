@@ -7,7 +7,7 @@ import { commandOf } from './shared/command-line.ts';
 
 commandOf('run release', 'Checks, packs and tags the version in package.json. Publishes nothing.').parse();
 
-const root = join(import.meta.dirname, '../..');
+const root = join(import.meta.dirname, '..');
 
 function read(command: string, ...args: readonly string[]): string {
   return execFileSync(command, args, { cwd: root, encoding: 'utf8' });
@@ -31,7 +31,7 @@ if (obstacles.length > 0) {
   process.exitCode = 1;
 } else {
   run('npx', '--yes', 'pnpm@12', 'run', 'check');
-  for (const suite of ['package', 'embedded']) run(process.execPath, 'scripts/build/testing/run-suite.js', suite);
+  for (const suite of ['package', 'embedded']) run(process.execPath, 'scripts/testing/run-suite.ts', suite);
   run('npx', '--yes', 'pnpm@12', 'pack', '--pack-destination', 'build');
   run('git', 'tag', '--annotate', `v${version}`, '--message', `Lockstep ${version}`);
   console.log(

@@ -34,7 +34,7 @@ addProgram(
   program,
   'fuzz',
   'random input for everything that reads bytes from outside',
-  new URL('fuzz/run.js', import.meta.url),
+  new URL('fuzz/run.ts', import.meta.url),
 );
 
 type Options = ReturnType<typeof program.opts>;

@@ -114,7 +114,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [full, platforms, versions, coverage, mutants, seeds, fuzz, conversion]
+        part: [full, platforms, reversed, coverage, mutants, seeds, fuzz, conversion]
     # The same as for the gate.
     container:
       image: node:26-bookworm

@@ -64,7 +64,7 @@ class Worker {
 
   constructor(plan: WorkerPlan, onDelivered: () => void) {
     this.plan = plan;
-    this.#child = forkLoad(new URL('./load-worker.js', import.meta.url));
+    this.#child = forkLoad(new URL('./load-worker.ts', import.meta.url));
     const child = this.#child;
     this.ready = new Promise((resolve) => {
       child.on('message', (message: FromWorker) => {

@@ -64,7 +64,7 @@ async function sendSteadily(producer: FrameCounter, frame: string, until: Promis
 
 /** Resolves when the replay has begun. */
 async function startReplay(plan: ReplayPlan): Promise<{ readonly rate: Promise<number> }> {
-  const worker = new Worker(new URL('./replay-worker.js', import.meta.url), { workerData: plan });
+  const worker = new Worker(new URL('./replay-worker.ts', import.meta.url), { workerData: plan });
   const posted: number[] = [];
   worker.on('message', (value: number) => posted.push(value));
   const rate = once(worker, 'exit').then(() => posted[1]!);

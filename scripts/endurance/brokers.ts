@@ -30,9 +30,7 @@ const cluster = { ...patientSettings.cluster, electionMs: '10s', lease: '10m' };
 export interface BrokerOptions {
   /** Files and caches reach their final size within seconds, so that what grows further is a leak. */
   readonly isSmall?: boolean;
-  /** The path of the Node.js that runs the nodes. Default: that of this process. */
-  readonly node?: string;
-  /** Put into the build as it is loaded. */
+  /** Applied to the sources as they are loaded. */
   readonly edits?: readonly SourceEdit[];
 }
 
@@ -55,7 +53,7 @@ function settingsFor(isSmall: boolean): Readonly<Record<string, unknown>> {
   };
 }
 
-const memoryWorker = new URL('memory-worker.js', import.meta.url).href;
+const memoryWorker = new URL('memory-worker.ts', import.meta.url).href;
 const linkCutMs = 2000;
 
 export interface NamedNode {
@@ -72,14 +70,13 @@ export class Brokers {
     [this.#network, this.#answers] = [network, answers];
   }
 
-  static async start({ isSmall = false, node = process.execPath, edits = [] }: BrokerOptions = {}): Promise<Brokers> {
+  static async start({ isSmall = false, edits = [] }: BrokerOptions = {}): Promise<Brokers> {
     const settings = settingsFor(isSmall);
     const nodeOptions = nodeOptionsFor([...edits, ...smallCaches, ...smallTail(isSmall ? 4096 : mebibyte / 4)]);
     const answers = await mkdtemp(join(tmpdir(), 'lockstep-endurance-'));
     const launchOf =
       (broker: string) =>
       (id: string): Launch => ({
-        node,
         nodeOptions: [`--max-old-space-size=${heapMegabytes}`, '--expose-gc', '--import', memoryWorker, ...nodeOptions],
         // Users come and go, and the other clients have no login.
         variables: { ENDURANCE_MEMORY: join(answers, `${broker}-${id}`), LOCKSTEP_ANONYMOUS: 'true' },

@@ -22,7 +22,7 @@ export interface FuzzTask {
 }
 
 const reportMs = 10_000;
-const corpus = join(import.meta.dirname, '../../../test/fuzz/corpus');
+const corpus = join(import.meta.dirname, '../../test/fuzz/corpus');
 const { what, cases, seed, running } = workerData as FuzzTask;
 const target = fuzzTargets().find(({ name }) => name === what)!;
 

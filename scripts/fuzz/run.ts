@@ -25,7 +25,7 @@ const firstSeed = seed ?? Date.now() % 1_000_000_000;
 /** The number of the current input, in memory that stays readable when the worker hangs. */
 const running = new Int32Array(new SharedArrayBuffer(4));
 const task: FuzzTask = { what, cases, seed: firstSeed, running };
-const worker = new Worker(new URL('fuzz-worker.js', import.meta.url), {
+const worker = new Worker(new URL('fuzz-worker.ts', import.meta.url), {
   workerData: task,
   resourceLimits: { maxOldGenerationSizeMb: heapMebibytesMax },
 });

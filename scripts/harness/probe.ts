@@ -10,7 +10,7 @@ import type { Answers } from './probe-worker.ts';
 export const probeOptions: readonly string[] = [
   '--expose-gc',
   '--import',
-  new URL('probe-worker.js', import.meta.url).href,
+  new URL('probe-worker.ts', import.meta.url).href,
 ];
 
 export async function askProbe<Question extends keyof Answers>(

@@ -26,7 +26,7 @@ const nodeOptions = [
   '--no-incremental-marking',
   // Each count includes its share of minor collections.
   '--max-semi-space-size=1',
-  `--import=${new URL('steady-node.js', import.meta.url).href}`,
+  `--import=${new URL('steady-node.ts', import.meta.url).href}`,
 ];
 
 /**

@@ -1,8 +1,5 @@
 // @ts-check
-/**
- * This repository's own rules for oxlint (`jsPlugins` in `.oxlintrc.json`). Plain JavaScript, because lint runs before
- * anything is compiled.
- */
+/** This repository's own rules for oxlint (`jsPlugins` in `.oxlintrc.json`). */
 
 /**
  * @typedef {object} SyntaxNode The fields of ESTree's nodes that the rules read.

@@ -111,7 +111,7 @@ class Subject {
   async runCrowd(): Promise<Figures> {
     const { nodes, ca } = this.#cluster;
     const workerData: Crowd = { port: nodes[0]!.stompPort, ca, clients, connectFrame };
-    const crowd = new Worker(new URL('../bench/crowd-worker.js', import.meta.url), { workerData });
+    const crowd = new Worker(new URL('../bench/crowd-worker.ts', import.meta.url), { workerData });
     const exchangeUntilConnected = async (): Promise<readonly number[]> => {
       let isConnected = false;
       const receipts = exchange(this.#client, sendEveryMs, () => isConnected);

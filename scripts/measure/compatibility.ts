@@ -21,7 +21,7 @@ const program = measurement(
 const [parts] = program.processedArgs;
 const { peers, networks, only, write } = program.opts();
 
-const file = new URL('../../../docs/reference/compatibility.md', import.meta.url);
+const file = new URL('../../docs/reference/compatibility.md', import.meta.url);
 const page = readFileSync(file, 'utf8');
 const observation = {
   wants: (name: string) => parts.length === 0 || parts.some((part) => name.includes(part)),

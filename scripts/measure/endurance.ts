@@ -1,8 +1,6 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
-import { findNode } from '@lockstep/test/harness';
-
 import { Brokers, memoryBytesMax } from '../endurance/brokers.ts';
 import { endure } from '../endurance/endure.ts';
 import type { Round } from '../endurance/endure.ts';
@@ -12,10 +10,9 @@ import { formatTable } from '../harness/table.ts';
 import { measurement } from '../measurements.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
 
-const { minutes, messages, node, rounds, read } = measurement('endurance')
+const { minutes, messages, rounds, read } = measurement('endurance')
   .option('--minutes <n>', 'length of the run', wholeNumber, 120)
   .option('--messages <n>', 'messages in a round', wholeNumber, 6000)
-  .option('--node <major>', 'the version of Node.js that runs the nodes; npx fetches it if necessary', wholeNumber, 24)
   .option('--rounds <file>', 'where the figures of each round go, one JSON object a line', '.lockstep/endurance.jsonl')
   .option('--read', 'judge the figures in that file, without a run', false)
   .parse()
@@ -27,7 +24,7 @@ const shownMax = 10;
 async function run(): Promise<void> {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, '');
-  const brokers = await Brokers.start({ node: findNode(String(node)) });
+  const brokers = await Brokers.start();
   let isWell = false;
   try {
     const broken: string[] = [];

@@ -9,7 +9,7 @@ import { filesOf, hasShortRun, testFiles } from '../testing/test-files.ts';
 import type { Choice } from '../testing/test-files.ts';
 import { parts, planPieces } from './pieces.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const script = readFileSync(join(root, '.ci/run'), 'utf8');
 const input = { root, firstSeed: 7000, mutants: ['one', 'two'], fuzzTargets: ['stomp', 'config'] };
 const pieces = planPieces(input);
@@ -64,7 +64,7 @@ t.test('each piece has a name of its own, which changes with its seeds and with 
   t.strictSame(namesFrom(input.firstSeed), [...names]);
   const others = new Set(namesFrom(900_000));
   const unchanged = new Set(pieces.filter(({ name }) => others.has(name)).map(({ part }) => part));
-  t.strictSame([...unchanged], ['full', 'platforms', 'kubernetes', 'versions', 'coverage', 'mutants']);
+  t.strictSame([...unchanged], ['full', 'platforms', 'kubernetes', 'reversed', 'coverage', 'mutants']);
 });
 
 t.test('the batches of a simulation have each of its seeds once', async (t) => {

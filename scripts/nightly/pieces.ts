@@ -19,7 +19,7 @@ export const parts = [
   'full',
   'platforms',
   'kubernetes',
-  'versions',
+  'reversed',
   'coverage',
   'mutants',
   'conversion',
@@ -28,7 +28,7 @@ export const parts = [
 ] as const;
 export type Part = (typeof parts)[number];
 
-/** Test files, or a compiled script with its arguments and a guard against hanging. */
+/** Test files, or a script with its arguments and a guard against hanging. */
 type Work = { readonly group: Group } | { readonly script: readonly string[]; readonly secondsMax: number };
 
 /** `name` identifies a piece in the record, and has all that is needed to repeat it. */
@@ -63,13 +63,12 @@ const searches: Suite = {
   name: 'searches',
   folders: [],
   // It takes up to a thousand seeds to see every rare state.
-  slowest: ['test/build/simulation/seeds.'],
+  slowest: ['test/simulation/seeds.'],
   fileSecondsMax: 4 * 3600,
   env: { SHORT_RUN: '0', SIMULATION_SEEDS: '100' },
 };
 /** The tests of clients that gain nothing from a second run with client threads. */
 const withoutThreads = /\/(?:clock-jump|incidents|prometheus|quickstart)\./;
-const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };
 const meetings = { seeds: 1000, batch: 250 };
@@ -103,7 +102,6 @@ type Unassigned = Work & { readonly name: string };
 function testPiece(group: Group, variables: Suite['env'] = {}): Unassigned {
   const { suite, files } = group;
   const details = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
-  if (suite.node !== undefined) details.push(`Node.js ${suite.node}`);
   const name = [nameOf(group), ...details].join(', ');
   // `jobsMax` counts the groups that share one `Suite` object, so the suite is copied only if the piece needs its own
   // variables.
@@ -114,7 +112,7 @@ function testPiece(group: Group, variables: Suite['env'] = {}): Unassigned {
 function simulationPiece(...args: readonly (string | number)[]): Unassigned {
   return {
     name: `pnpm simulate ${args.join(' ')}`,
-    script: ['scripts/build/simulate.js', ...args.map(String)],
+    script: ['scripts/simulate.ts', ...args.map(String)],
     secondsMax: 3600,
   };
 }
@@ -131,7 +129,7 @@ function chooseFull(root: string): readonly Choice[] {
   const nightlyFiles = ['programs', 'embedded', 'logins']
     .map((name) => wholeSuite(root, name))
     .map(({ suite, files }) => ({ suite, files: files.filter((file) => isMarked(file, 'nightly')) }));
-  const clients = testFiles(root).filter((file) => file.startsWith('test/build/clients/'));
+  const clients = testFiles(root).filter((file) => file.startsWith('test/clients/'));
   return [
     { suite: searches, files: searching },
     ...fullSuites.map((name) => wholeSuite(root, name)),
@@ -140,19 +138,16 @@ function chooseFull(root: string): readonly Choice[] {
   ];
 }
 
-/** Returns the tests of the packages and scripts, once for each version of Node.js, and once in the opposite order. */
-function chooseVersions(root: string): readonly Choice[] {
+/**
+ * Returns the tests of the packages and scripts in the opposite order. A file that needs what another file has left
+ * behind fails in one of the two orders.
+ */
+function chooseReversed(root: string): Choice {
   const startsProgram = (file: string): boolean => isIn(file, commandTests) || suiteOf(file)?.name === 'chaos';
-  // The property tests search in code that does not use Node's own modules.
   const files = testFiles(root).filter(
     (file) => isIn(file, ['packages/', 'scripts/']) && !startsProgram(file) && !file.includes('.prop.'),
   );
-  const suite = { ...suiteNamed('long'), name: 'versions' };
-  return [
-    ...nodeVersions.map((node) => ({ suite: { ...suite, node }, files })),
-    // A file that needs what another file has left behind fails in one of the two orders.
-    { suite: { ...suite, name: 'reversed', node: nodeVersions.at(-1)!, isReversed: true }, files },
-  ];
+  return { suite: { ...suiteNamed('long'), name: 'reversed', isReversed: true }, files };
 }
 
 /** Returns all pieces in the order in which they start. The same input gives the same pieces. */
@@ -175,8 +170,8 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
     full: piecesOf(chooseFull(root)),
     platforms: piecesOf([wholeSuite(root, 'platforms')]),
     kubernetes: piecesOf([wholeSuite(root, 'kubernetes')]),
-    versions: piecesOf(chooseVersions(root)),
-    coverage: [{ name: 'pnpm coverage', script: ['scripts/build/coverage.js'], secondsMax: 3 * 3600 }],
+    reversed: piecesOf([chooseReversed(root)]),
+    coverage: [{ name: 'pnpm coverage', script: ['scripts/coverage.ts'], secondsMax: 3 * 3600 }],
     mutants: [...piecesOf([singleParts]), ...mutants.map((name) => testPiece(wholeBrokers, { MUTANT: name }))],
     conversion: batchesOf(firstSeed, conversions).flatMap((from) =>
       ['activemq', 'rabbitmq'].map((broker) =>

@@ -25,7 +25,7 @@ function commit(root: string): void {
 }
 
 function createRepository(t: Test): string {
-  const root = t.testdir({ '.gitignore': readFileSync(join(import.meta.dirname, '../../../.gitignore')), source: '1' });
+  const root = t.testdir({ '.gitignore': readFileSync(join(import.meta.dirname, '../../.gitignore')), source: '1' });
   commit(root);
   return root;
 }

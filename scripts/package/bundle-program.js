@@ -1,7 +1,5 @@
 // @ts-check
-/**
- * Bundles the program, unless the bundle is up to date. Plain JavaScript, because `pnpm run cluster` compiles only the program.
- */
+/** Bundles the program, unless the bundle is up to date. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +11,6 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 
 if (!isBundleCurrent()) {
   const startTime = new Date();
-  const target = fileURLToPath(bundleFolder);
   // The bundle is built in another folder and then renamed, so that no process loads an incomplete bundle. (`mkdtemp`
   // would hide the folder from other users.)
   const folder = join(root, `build/program-${process.pid}`);
@@ -25,8 +22,8 @@ if (!isBundleCurrent()) {
     // The bundle gets the time at which the build began, so that a source file that has changed during the build makes
     // it outdated.
     utimesSync(join(folder, 'main.js'), startTime, startTime);
-    rmSync(target, { recursive: true, force: true });
-    renameSync(folder, target);
+    rmSync(bundleFolder, { recursive: true, force: true });
+    renameSync(folder, bundleFolder);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

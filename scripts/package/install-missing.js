@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * Installs the tools of `prepack` in a fresh clone: `pnpm pack` runs that script without installing first, unlike `pnpm
- * run`. Plain JavaScript, because nothing has been compiled yet.
+ * run`.
  */
 import { execSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

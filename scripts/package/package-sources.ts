@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 interface Manifest {
   readonly name: string;
-  readonly exports?: Readonly<Record<string, { readonly default: string }>>;
+  readonly exports?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -15,10 +15,7 @@ export function packageSources(root: string): Readonly<Record<string, string>> {
   for (const folder of readdirSync(join(root, 'packages'))) {
     const path = join(root, 'packages', folder);
     const { name, exports = {} } = JSON.parse(readFileSync(join(path, 'package.json'), 'utf8')) as Manifest;
-    for (const [subpath, { default: compiled }] of Object.entries(exports)) {
-      const source = compiled.replace('/build/', '/').replace(/\.js$/, '.ts');
-      sources[name + subpath.slice(1)] = join(path, source);
-    }
+    for (const [subpath, source] of Object.entries(exports)) sources[name + subpath.slice(1)] = join(path, source);
   }
   return sources;
 }

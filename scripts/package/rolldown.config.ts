@@ -21,7 +21,10 @@ const library = {
 };
 
 const folder = 'build/lib';
-const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
+const { version, engines } = JSON.parse(readFileSync('package.json', 'utf8')) as {
+  readonly version: string;
+  readonly engines: { readonly node: string };
+};
 const shared = { platform: 'node', resolve: { alias: packageSources(process.cwd()) } } as const;
 
 /**
@@ -43,6 +46,13 @@ const clientFiles = {
   }),
 };
 
+const neededNode = engines.node.slice('>='.length);
+
+/** Runs before the broker's bundle is loaded, because an older Node.js may be unable to parse that. */
+const nodeCheck = `if (process.versions.node.localeCompare('${neededNode}', 'en', { numeric: true }) < 0)
+  throw new Error('lockstep: this is Node.js ' + process.versions.node + ': install Node.js ${neededNode} or newer');
+`;
+
 /**
  * The ES module and the CommonJS file of an entry only re-export one bundle, so a program that loads both has one copy
  * of each class. The ES module imports the short CommonJS file, because Node.js would otherwise search the whole bundle
@@ -55,7 +65,8 @@ const entryFiles: Plugin = {
       if (file.type !== 'chunk') continue;
       const assignments = file.exports.map((name) => `exports.${name} = bundle.${name};\n`).join('');
       for (const name of file.name === 'client' ? ['client', 'client-jobs'] : [file.name]) {
-        const commonJs = `'use strict';\nconst bundle = require('./${name}-bundle.cjs');\n${assignments}`;
+        const check = name === 'index' ? nodeCheck : '';
+        const commonJs = `'use strict';\n${check}const bundle = require('./${name}-bundle.cjs');\n${assignments}`;
         const esModule = `export { ${file.exports.join(', ')} } from './${name}.cjs';\n`;
         this.emitFile({ type: 'asset', fileName: `${name}.cjs`, source: commonJs });
         this.emitFile({ type: 'asset', fileName: `${name}.js`, source: esModule });
@@ -66,7 +77,7 @@ const entryFiles: Plugin = {
   },
 };
 
-/** Declares every key of `CreateBrokerOptions`. The schema is bundled to run it, because nothing has been compiled. */
+/** Declares every key of `CreateBrokerOptions`. The schema is bundled to run it, because npm links no internal packages. */
 const checkedOptions: Plugin = {
   name: 'checked-options',
   async load(id) {

@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * Joins the lists that `licenses.ts` has added to the bundles into `build/sbom.cdx.json`, in the format CycloneDX 1.6.
- * Plain JavaScript, because `prepack` compiles nothing.
+ * Plain JavaScript, because a package manager may run `prepack` below `node_modules`, where Node.js runs no TypeScript.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

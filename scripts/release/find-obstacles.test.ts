@@ -21,7 +21,7 @@ t.test('a release needs a new version, its changelog and a clean work tree', (t)
 });
 
 t.test('each released version in the changelog has a title that the release accepts', (t) => {
-  const titles = readFileSync(new URL('../../../CHANGELOG.md', import.meta.url), 'utf8').match(/^## \d.*/gm)!;
+  const titles = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8').match(/^## \d.*/gm)!;
   for (const changelog of titles)
     t.same(findObstacles({ version: changelog.split(' ')[1]!, changelog, tags: [], changes: '' }), [], changelog);
   t.end();

@@ -14,7 +14,7 @@ interface Ended {
 
 /** Runs `pnpm NAME ARGS`. */
 function run(name: string, ...args: readonly string[]): Ended {
-  const program = fileURLToPath(new URL(`../${name}.js`, import.meta.url));
+  const program = fileURLToPath(new URL(`../${name}.ts`, import.meta.url));
   const env = { ...process.env, NODE_OPTIONS: '' };
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], { env, encoding: 'utf8' });
   return { code: status, out: stdout, err: stderr };

@@ -21,7 +21,7 @@ function describeOption(option: Option): string {
   return new Help().optionDescription(option).replace(/ \(default: (?:false|\[\]|"")\)$/, '');
 }
 
-/** Adds a subcommand that is a program of its own, in a compiled file, and reads its own options. */
+/** Adds a subcommand that is a program of its own, and reads its own options. */
 export function addProgram(command: CommandUnknownOpts, name: string, summary: string, file: URL): void {
   command
     .helpCommand(false)

@@ -8,7 +8,7 @@ import type { Mutant } from '@lockstep/test/simulation';
 import { print } from '../shared/command-line.ts';
 import { withPinnedSeed } from './pinned-seeds.ts';
 
-const seedsFile = new URL('../../../test/mutants/first-seeds.ts', import.meta.url);
+const seedsFile = new URL('../../test/mutants/first-seeds.ts', import.meta.url);
 
 export interface HuntOptions {
   /** The highest seed that is tried for a mutant. */

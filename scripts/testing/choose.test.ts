@@ -3,16 +3,15 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { choose } from './choose.ts';
-import { sourceOf } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 
 /** `SUITE: FILE` for every chosen file, or the error message. */
 function chosen(...names: readonly string[]): readonly string[] | string {
   const choices = choose(root, names);
   if (typeof choices === 'string') return choices;
-  return choices.flatMap(({ suite, files }) => files.map((file) => `${suite.name}: ${sourceOf(file)}`));
+  return choices.flatMap(({ suite, files }) => files.map((file) => `${suite.name}: ${file}`));
 }
 
 t.test('a name selects a suite, or files by a part of their path', async (t) => {
@@ -38,9 +37,7 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
 
 t.test('a short run leaves out the nightly files of a suite, unless they are named', async (t) => {
   const has = (names: readonly string[], isShort: boolean): boolean =>
-    (choose(root, names, isShort) as readonly Choice[])[0]!.files.includes(
-      'test/build/federation/move.nightly.test.js',
-    );
+    (choose(root, names, isShort) as readonly Choice[])[0]!.files.includes('test/federation/move.nightly.test.ts');
   t.equal(has(['federation'], false), true);
   t.equal(has(['federation'], true), false);
   t.equal(has(['federation', 'move'], true), true);

@@ -1,5 +1,5 @@
 import { suites } from './suites.ts';
-import { filesOf, isMarked, isNamedBy } from './test-files.ts';
+import { filesOf, isMarked } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
 /**
@@ -21,7 +21,7 @@ export function choose(root: string, names: readonly string[], isShortRun = fals
     for (const file of files) chosen.add(file);
     return { suite, files };
   });
-  const unknown = parts.find((part) => ![...chosen].some((file) => isNamedBy(file, part)));
+  const unknown = parts.find((part) => ![...chosen].some((file) => file.includes(part)));
   if (unknown !== undefined) {
     const place = named === null ? 'no test file' : `no test file of the suite ${first}`;
     const hint = named === null ? `; the suites are ${suites.map(({ name }) => name).join(', ')}` : '';

@@ -20,14 +20,8 @@ async function buildReleases(): Promise<void> {
   await Promise.all(testedReleases.map(buildReleased));
 }
 
-/** Returns the path of a Node.js with that major version. It comes from the npm registry, unless the machine has it. */
-async function fetchNode(root: string, major: string): Promise<string> {
-  if (process.versions.node.startsWith(`${major}.`)) return process.execPath;
-  return outputOf(root, 'npx', '--yes', `node@${major}`, '-p', 'process.execPath');
-}
-
 /**
- * Builds and fetches what the test files need, each thing once. A test file must not do that itself, because it would
+ * Builds what the test files need, each thing once. A test file must not do that itself, because it would
  * replace what other files are using.
  */
 export async function prepare(root: string, choices: readonly Choice[]): Promise<RunOptions> {
@@ -42,8 +36,5 @@ export async function prepare(root: string, choices: readonly Choice[]): Promise
     if (choices.some(startsProgram)) await outputOf(root, process.execPath, 'scripts/package/bundle-program.js');
   };
   await Promise.all([buildOwn(), needs.has('releases') ? buildReleases() : null]);
-  const nodes = new Map<string, string>();
-  for (const major of new Set(choices.flatMap(({ suite }) => suite.node ?? [])))
-    nodes.set(major, await fetchNode(root, major));
-  return { root, env: needs.has('tarball') ? { TEST_TARBALL: tarball } : {}, nodes };
+  return { root, env: needs.has('tarball') ? { TEST_TARBALL: tarball } : {} };
 }

@@ -18,8 +18,6 @@ export interface RunOptions {
   readonly root: string;
   /** Variables for all files, besides those of their suite. */
   readonly env: Readonly<Record<string, string>>;
-  /** The path of each major version of Node.js that a suite names. */
-  readonly nodes: ReadonlyMap<string, string>;
 }
 
 export interface GroupResult {
@@ -44,18 +42,13 @@ interface Measured extends Ended {
 }
 
 /** Relative to the root. */
-const togetherProgram = 'scripts/build/testing/together.js';
+const togetherProgram = 'scripts/testing/together.ts';
+
+/** Relative to the root. Without this cache, each process would strip the types from every module again. */
+const compileCache = '.tap/compile-cache';
 
 /** tap ends a file at its time-out; a process whose event loop is blocked is killed this much later. */
 const graceSeconds = 15;
-
-/**
- * Node.js 20 optimises functions so early that compiling takes up to a third of a test's CPU time. Later versions have no
- * such flag.
- */
-function lateOptimisation(version: string): readonly string[] {
-  return Number.parseInt(version) === 20 ? ['--interrupt-budget=1000000'] : [];
-}
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -78,7 +71,7 @@ export class ProcessRunner {
 
   /** A group of one file runs as the plain program that people start. */
   async runGroup({ suite, files }: Group): Promise<GroupResult> {
-    const { root, nodes } = this.#options;
+    const { root } = this.#options;
     const isAlone = files.length === 1;
     const seconds = suite.fileSecondsMax * files.length;
     const usesRegistry = suite.needs?.some((need) => need !== 'console') === true;
@@ -90,11 +83,9 @@ export class ProcessRunner {
       TAP_TIMEOUT: String(seconds),
       TAP_FAIL_SKIP: '1',
     };
-    const flags = ['--enable-source-maps', ...lateOptimisation(suite.node ?? process.versions.node)];
-    const args = [...flags, ...(isAlone ? files : [join(root, togetherProgram), ...files])];
-    const node = suite.node === undefined ? process.execPath : nodes.get(suite.node)!;
+    const args = isAlone ? files : [join(root, togetherProgram), ...files];
     const ended = await this.#ports.use(async (port) =>
-      this.#run([node, ...args], { ...env, TEST_FIRST_PORT: String(port) }, seconds + graceSeconds, 'apart'),
+      this.#run(args, { ...env, TEST_FIRST_PORT: String(port) }, seconds + graceSeconds, 'apart'),
     );
     const failure = ended.failure ?? (hasFulfilledPlan(ended.output) ? null : 'ended before its tests did');
     await removeFixtures(root, isAlone ? files : files.map((file) => `${togetherProgram} ${file}`));
@@ -105,7 +96,7 @@ export class ProcessRunner {
 
   /** Runs Node.js with these arguments. The output includes that of standard error. */
   async runProgram(args: readonly string[], secondsMax: number): Promise<Measured> {
-    return this.#run([process.execPath, ...lateOptimisation(process.versions.node), ...args], {}, secondsMax, 'joined');
+    return this.#run(args, {}, secondsMax, 'joined');
   }
 
   close(): void {
@@ -118,15 +109,16 @@ export class ProcessRunner {
   };
 
   async #run(
-    [program, ...args]: readonly [string, ...string[]],
+    args: readonly string[],
     env: NodeJS.ProcessEnv,
     secondsMax: number,
     standardError: 'apart' | 'joined',
   ): Promise<Measured> {
     const started = performance.now();
-    const child = spawn(program, args, {
-      cwd: this.#options.root,
-      env: { ...process.env, ...this.#options.env, ...env },
+    const { root } = this.#options;
+    const child = spawn(process.execPath, args, {
+      cwd: root,
+      env: { NODE_COMPILE_CACHE: join(root, compileCache), ...process.env, ...this.#options.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
       timeout: secondsMax * 1000,
       killSignal: 'SIGKILL',

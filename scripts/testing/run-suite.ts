@@ -1,11 +1,9 @@
 import { randomInt } from 'node:crypto';
 import { createWriteStream, mkdirSync } from 'node:fs';
 import type { WriteStream } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 import { commandOf, print, wholeNumber } from '../shared/command-line.ts';
-import { cleanStale } from './clean-stale.ts';
 import { choose } from './choose.ts';
 import { prepare } from './prepare.ts';
 import { ProcessRunner } from './run-files.ts';
@@ -14,10 +12,10 @@ import { mayStart, runSideBySide } from './schedule.ts';
 import { seededSuite, suites } from './suites.ts';
 import { TapReport } from './tap-report.ts';
 import type { Counts } from './tap-report.ts';
-import { filesOf, groupsOf, hasProperties, nameOf, sourceOf } from './test-files.ts';
+import { filesOf, groupsOf, hasProperties, nameOf } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '../../..');
+const root = join(import.meta.dirname, '../..');
 /** How many files for each suite are named at the end of a run: by their duration, and by their CPU time. */
 const slowestCount = 5;
 
@@ -76,16 +74,12 @@ class SuiteResults {
     const seconds = Math.max(0, Math.round((this.#endedMs - this.#startedMs) / 1000));
     const times = `${seconds} s, ${Math.round(this.#cpuSeconds)} s of CPU time`;
     const results = `${counts.passed} passed, ${counts.failed} failed`;
-    print(
-      `# ${suite.name}: ${files.length} files on Node ${suite.node ?? process.versions.node}, ${times}, ${results}`,
-    );
+    print(`# ${suite.name}: ${files.length} files, ${times}, ${results}`);
     for (const slow of this.#report.slowest(slowestCount)) print(`# ${slow.seconds.toFixed(1)} s ${slow.file}`);
     const seed = suite.env['PROPERTY_SEED'];
-    for (const source of this.#report.filesFailed) {
-      const file = files.find((one) => sourceOf(one) === source);
-      const repeat =
-        seed === undefined || file === undefined ? '' : `; to repeat it: PROPERTY_SEED=${seed} node ${file}`;
-      print(`# failed: ${source}${repeat}`);
+    for (const file of this.#report.filesFailed) {
+      const repeat = seed === undefined ? '' : `; to repeat it: PROPERTY_SEED=${seed} node ${file}`;
+      print(`# failed: ${file}${repeat}`);
     }
     return counts;
   }
@@ -117,8 +111,6 @@ function chooseSeeds(count: number): readonly Choice[] {
   });
 }
 
-const stale = cleanStale(root);
-if (stale.length > 0) print(`# removed ${stale.length} compiled files that have no source any more`);
 const chosen = seeds === undefined ? choose(root, names, process.env['SHORT_RUN'] === '1') : chooseSeeds(seeds);
 const choices = typeof chosen === 'string' ? program.error(`error: ${chosen}`) : chosen;
 const total = { passed: 0, failed: 0 };

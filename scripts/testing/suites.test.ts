@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -8,7 +8,7 @@ import { suiteNamed, suites } from './suites.ts';
 import { filesOf, groupsOf, suiteOf, testFiles } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const files = (name: string): readonly string[] => filesOf(root, suiteNamed(name));
 
 t.test('every test file belongs to a suite', (t) => {
@@ -21,17 +21,17 @@ t.test('every test file belongs to a suite', (t) => {
 
 t.test("a file's folder and the mark in its name decide its suite", (t) => {
   const expected = {
-    'packages/core/build/test/a.test.js': 'unit',
-    'packages/core/build/test/a.prop.long.test.js': 'long',
-    'packages/core/build/test/a.nightly.test.js': 'long',
-    'packages/cli/build/test/a.test.js': 'unit',
-    'packages/cli/build/test/a.long.test.js': 'programs',
-    'test/build/cluster/a.test.js': 'cluster',
-    'test/build/cluster/a.nightly.test.js': 'cluster',
-    'test/build/cluster/a.quick.test.js': 'unit',
-    'test/build/simulation/a.test.js': 'scenarios',
-    'test/build/simulation/steady/a.test.js': 'simulation',
-    'test/build/clusters/a.test.js': undefined,
+    'packages/core/test/a.test.ts': 'unit',
+    'packages/core/test/a.prop.long.test.ts': 'long',
+    'packages/core/test/a.nightly.test.ts': 'long',
+    'packages/cli/test/a.test.ts': 'unit',
+    'packages/cli/test/a.long.test.ts': 'programs',
+    'test/cluster/a.test.ts': 'cluster',
+    'test/cluster/a.nightly.test.ts': 'cluster',
+    'test/cluster/a.quick.test.ts': 'unit',
+    'test/simulation/a.test.ts': 'scenarios',
+    'test/simulation/steady/a.test.ts': 'simulation',
+    'test/clusters/a.test.ts': undefined,
   };
   for (const [file, name] of Object.entries(expected)) t.equal(suiteOf(file)?.name, name, file);
   t.end();
@@ -46,8 +46,8 @@ t.test('the quick tests have files of every package', (t) => {
 t.test('files in shared folders share processes, and the slowest files of all suites start first', (t) => {
   const order = (...choices: readonly Choice[]): unknown => groupsOf(choices).map(({ files }) => files);
   const [unit] = suites;
-  const shared = Array.from({ length: 33 }, (_, i) => `packages/core/build/test/${i}.test.js`);
-  const lone = 'test/build/fences/lint-fences.test.js';
+  const shared = Array.from({ length: 33 }, (_, i) => `packages/core/test/${i}.test.ts`);
+  const lone = 'test/fences/lint-fences.test.ts';
   t.same(order({ suite: unit, files: [...shared, lone] }), [shared.slice(0, 32), shared.slice(32), [lone]]);
   const reversed = order({ suite: { ...unit, isReversed: true }, files: shared });
   t.same(reversed, [shared.slice(1).toReversed(), shared.slice(0, 1)]);
@@ -75,15 +75,5 @@ t.test('the files that a suite names exist', (t) => {
     const missing = [...slowest, ...repeats].filter((start) => !files(name).some((file) => file.startsWith(start)));
     t.same(missing, [], name);
   }
-  t.end();
-});
-
-t.test('real brokers run on the Node.js of the image, except in the unit tests and in those of the package', (t) => {
-  const image = /^FROM node:(\d+)/m.exec(readFileSync(join(root, 'deploy/container/Dockerfile'), 'utf8'))![1];
-  const withBrokers = suites.filter(({ startsProgram }) => startsProgram !== undefined);
-  t.same(
-    withBrokers.filter(({ node }) => node !== image).map(({ name, node }) => [name, node]),
-    ['unit', 'package', 'platforms'].map((name) => [name, undefined]),
-  );
   t.end();
 });

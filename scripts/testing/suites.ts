@@ -7,7 +7,7 @@
  * - `NAME.nightly.test.ts` is left to the nightly run.
  */
 
-/** Test files that need the same things. All paths are beginnings of the paths of compiled files, from the root. */
+/** Test files that need the same things. All paths are beginnings of the paths of files, from the root. */
 export interface Suite {
   readonly name: string;
   /** A file that is not a quick test belongs to the suite with the longest matching folder. */
@@ -30,28 +30,23 @@ export interface Suite {
   readonly fileSecondsMax: number;
   /** The most processes of this suite that run at the same time. Default: as many as the runner starts. */
   readonly jobsMax?: number;
-  /** The major version of Node.js that runs the files. Default: that of the runner. */
-  readonly node?: string | undefined;
   readonly env: Readonly<Record<string, string>>;
 }
-
-/** The major version of Node.js in the image and in the manual. Real brokers run on it, whichever version the machine has. */
-const recommendedNode = '26';
 
 /** The tests of the command line, which start the program. */
 export const commandTests: readonly string[] = ['packages/cli/', 'packages/broker/'];
 
 /** The tests of the tools that load real nodes. */
-const loadTests = ['endurance', 'growth', 'memory'].map((name) => `scripts/build/${name}/`);
+const loadTests = ['endurance', 'growth', 'memory'].map((name) => `scripts/${name}/`);
 
 /** Returns the paths of these folders in `test`. */
 function inTest(...folders: readonly string[]): readonly string[] {
-  return folders.map((folder) => `test/build/${folder}/`);
+  return folders.map((folder) => `test/${folder}/`);
 }
 
 /** Returns the beginnings of the paths of these test files in a folder of `test`. */
 function named(folder: string, ...names: readonly string[]): readonly string[] {
-  return names.map((name) => `test/build/${folder}/${name}.`);
+  return names.map((name) => `test/${folder}/${name}.`);
 }
 
 const springContract = named('browser/spring', 'contract');
@@ -65,8 +60,8 @@ const unitSettings = {
   alone: [
     ...commandTests,
     'packages/platform/',
-    ...['event-loop.', 'log-escapes.', 'log-output.'].map((name) => `packages/server/build/test/instance/${name}`),
-    'packages/server/build/test/embedded/create-broker.',
+    ...['event-loop.', 'log-escapes.', 'log-output.'].map((name) => `packages/server/test/instance/${name}`),
+    'packages/server/test/embedded/create-broker.',
   ],
   fileSecondsMax: 600,
   env: { SHORT_RUN: '1' },
@@ -82,7 +77,7 @@ const engineSettings = { needs: ['tarball'], fileSecondsMax: 3600, jobsMax: 1, e
  * further files run meanwhile.
  */
 function processSuite(name: string, folders: readonly string[], more: Partial<Suite> = {}): Suite {
-  return { name, folders, startsProgram: folders, fileSecondsMax: 900, node: recommendedNode, env: {}, ...more };
+  return { name, folders, startsProgram: folders, fileSecondsMax: 900, env: {}, ...more };
 }
 
 /** All suites. The first one has the quick tests. A new suite also needs its name in `.ci/run`. */
@@ -95,7 +90,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     startsProgram: commandTests,
   },
   { name: 'long', folders: [...unitFolders, ...inTest('chaos/nemeses')], ...unitSettings },
-  processSuite('programs', [...commandTests, 'packages/platform/build/test/clients/'], {
+  processSuite('programs', [...commandTests, 'packages/platform/test/clients/'], {
     startsProgram: commandTests,
     env: { SHORT_RUN: '1' },
   }),
@@ -141,8 +136,6 @@ export const suites: readonly [Suite, ...Suite[]] = [
   }),
   processSuite('package', inTest('package'), {
     needs: ['tarball'],
-    // It installs the package with the machine's Node.js, and then tries the other versions itself.
-    node: undefined,
     slowest: named('package', 'install', 'year'),
     // The whole year takes ten minutes.
     fileSecondsMax: 3600,
@@ -170,7 +163,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('chaos', [...inTest('chaos'), ...loadTests], { slowest: inTest('chaos'), fileSecondsMax: 3600 }),
 
   // Only the nightly run has the remaining suites.
-  processSuite('platforms', inTest('platforms'), { needs: ['tarball'], fileSecondsMax: 1800, node: undefined }),
+  processSuite('platforms', inTest('platforms'), { needs: ['tarball'], fileSecondsMax: 1800 }),
   { name: 'kubernetes', folders: inTest('kubernetes'), ...engineSettings },
   // Each of its events starts Java and Chromium.
   processSuite('spring', springContract, { slowest: springContract, fileSecondsMax: 3600 }),

@@ -10,7 +10,7 @@ function report(tap: string): { said: readonly string[]; report: TapReport } {
 
 t.test('the report counts assertions, not subtests', (t) => {
   const { said, report: result } = report(`TAP version 14
-# Subtest: packages/core/build/test/a.test.js
+# Subtest: packages/core/test/a.test.ts
     # Subtest: outer
         # Subtest: inner
             ok 1 - one
@@ -22,7 +22,7 @@ t.test('the report counts assertions, not subtests', (t) => {
     ok 1 - outer # time=2ms
     ok 2 - four
     1..2
-ok 1 - packages/core/build/test/a.test.js # time=3ms`);
+ok 1 - packages/core/test/a.test.ts # time=3ms`);
   t.same(result.counts(), { passed: 4, failed: 0 });
   t.same(result.slowest(1), [{ file: 'packages/core/test/a.test.ts', seconds: 0.003 }]);
   t.same(said, ['ok packages/core/test/a.test.ts 4 passed, time=3ms']);
@@ -30,7 +30,7 @@ ok 1 - packages/core/build/test/a.test.js # time=3ms`);
 });
 
 t.test('a failure is counted once, and printed with its source', (t) => {
-  const { said, report: result } = report(`# Subtest: test/build/fences/a.test.js
+  const { said, report: result } = report(`# Subtest: test/fences/a.test.ts
     # Subtest: outer
         ok 1 - one
         not ok 2 - two
@@ -41,11 +41,11 @@ t.test('a failure is counted once, and printed with its source', (t) => {
         1..2
     not ok 1 - outer # time=2ms
     1..1
-not ok 1 - test/build/fences/a.test.js # time=3ms
-# Subtest: test/build/fences/b.test.js
+not ok 1 - test/fences/a.test.ts # time=3ms
+# Subtest: test/fences/b.test.ts
     ok 1 - one
     1..1
-ok 2 - test/build/fences/b.test.js # time=3ms`);
+ok 2 - test/fences/b.test.ts # time=3ms`);
   t.same(result.counts(), { passed: 2, failed: 1 });
   t.same(result.filesFailed, ['test/fences/a.test.ts']);
   t.ok(said.includes('        not ok 2 - two'));

@@ -3,7 +3,6 @@
  * one that failed, and counts single assertions. Skipped tests and files without tests count as failures: a missing
  * prerequisite must not look like success.
  */
-import { sourceOf } from './test-files.ts';
 
 export interface Counts {
   readonly passed: number;
@@ -64,17 +63,16 @@ export class TapReport {
     const bad = verdict !== 'ok' || failed > 0 || ranNothing;
     this.#passed += passed;
     this.#failed += bad ? Math.max(1, failed) : 0;
-    const source = sourceOf(name);
     const ms = /time=([\d.]+)ms/.exec(note)?.[1];
-    if (ms !== undefined) this.#times.push({ file: source, seconds: Number(ms) / 1000 });
+    if (ms !== undefined) this.#times.push({ file: name, seconds: Number(ms) / 1000 });
     if (bad) {
-      this.#filesFailed.push(source);
-      this.#print(`not ok ${source}${ranNothing ? ' (no assertion ran)' : ''}`);
+      this.#filesFailed.push(name);
+      this.#print(`not ok ${name}${ranNothing ? ' (no assertion ran)' : ''}`);
       // A CI service shows only some lines of the output, so the passed checks must not push the failed one out.
       for (const detail of this.#block) if (!PASSED_WITHIN.test(detail)) this.#print(detail);
       this.#print(`    ${line}`);
     } else {
-      this.#print(`ok ${source} ${passed} passed, ${note}`);
+      this.#print(`ok ${name} ${passed} passed, ${note}`);
     }
     this.#block = [];
   }

@@ -1,5 +1,5 @@
 /** Which files belong to a suite, and which of them share a process. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suites } from './suites.ts';
 import type { Suite } from './suites.ts';
@@ -16,24 +16,14 @@ export type Group = Choice;
 /** Files that share a process: enough to make loading and optimising their modules cheap, few enough to keep all cores busy to the end. */
 const groupFilesMax = 32;
 
-/** By root. The build folders have thousands of entries, and do not change during a run. */
+/** By root. The folders have thousands of entries, and do not change during a run. */
 const foundFiles = new Map<string, readonly string[]>();
 
-/** Returns all compiled test files, relative to the root. */
+/** Returns all test files, relative to the root. */
 export function testFiles(root: string): readonly string[] {
-  if (!foundFiles.has(root)) foundFiles.set(root, findTestFiles(root));
-  return foundFiles.get(root)!;
-}
-
-function findTestFiles(root: string): readonly string[] {
-  const ofPackages = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/build/test`);
-  return [...ofPackages, 'scripts/build', 'test/build']
-    .filter((folder) => existsSync(join(root, folder)))
-    .flatMap((folder) =>
-      readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
-    )
-    .filter((file) => file.endsWith('.test.js'))
-    .toSorted();
+  const patterns = ['packages/*/test', 'scripts', 'test'].map((folder) => `${folder}/**/*.test.ts`);
+  const find = (): readonly string[] => globSync(patterns, { cwd: root, exclude: ['**/node_modules'] }).toSorted();
+  return foundFiles.getOrInsertComputed(root, find);
 }
 
 /** Does the file's path begin with one of these paths? */
@@ -43,7 +33,7 @@ export function isIn(file: string, paths: readonly string[] = []): boolean {
 
 /** Does the file's name have this mark? */
 export function isMarked(file: string, mark: 'quick' | 'long' | 'nightly'): boolean {
-  return file.endsWith(`.${mark}.test.js`);
+  return file.endsWith(`.${mark}.test.ts`);
 }
 
 /** Returns the suite that a file belongs to, or null if no suite has its folder. */
@@ -68,24 +58,14 @@ export function hasProperties(root: string, file: string): boolean {
   return /^import \{[^}]*\bfc\b[^}]*\} from '@lockstep\/testkit';$/m.test(readFileSync(join(root, file), 'utf8'));
 }
 
-/** People name the sources: `core/test/state`, not `core/build/test/state`. */
-export function isNamedBy(file: string, part: string): boolean {
-  return file.includes(part) || sourceOf(file).includes(part);
-}
-
-/** The source of a compiled test, relative to the root. */
-export function sourceOf(file: string): string {
-  return file.replace('build/', '').replace(/\.js$/, '.ts');
-}
-
 /** Names a group for people: its suite and its first file. */
 export function nameOf({ suite, files }: Group): string {
-  return `${suite.name}: ${sourceOf(files[0]!)}${files.length > 1 ? ` and ${files.length - 1} more` : ''}`;
+  return `${suite.name}: ${files[0]!}${files.length > 1 ? ` and ${files.length - 1} more` : ''}`;
 }
 
 /** The files of a suite, relative to the root; with `parts`, those that have one of them in their path. */
 export function filesOf(root: string, suite: Suite, parts: readonly string[] = []): readonly string[] {
-  const isNamed = (file: string): boolean => parts.length === 0 || parts.some((part) => isNamedBy(file, part));
+  const isNamed = (file: string): boolean => parts.length === 0 || parts.some((part) => file.includes(part));
   return testFiles(root).filter((file) => isNamed(file) && (suiteOf(file) === suite || isIn(file, suite.repeats)));
 }
 

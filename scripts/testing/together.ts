@@ -1,5 +1,5 @@
 /**
- * `node scripts/build/testing/together.js FILE…`: runs test files one after the other in this process, each as a subtest.
+ * `node scripts/testing/together.ts FILE…`: runs test files one after the other in this process, each as a subtest.
  * Loading tap and the packages takes a second of CPU time, and most files need less than a tenth of one for their tests.
  */
 import { resolve } from 'node:path';

@@ -10,7 +10,7 @@ import { Chromium } from './chromium.ts';
 import { PageServer } from './page-server.ts';
 
 t.test("the manual's chat room misses no message when the browser's node is killed", async (t) => {
-  const manual = await readFile(new URL('../../../docs/clients/stompjs.md', import.meta.url), 'utf8');
+  const manual = await readFile(new URL('../../docs/clients/stompjs.md', import.meta.url), 'utf8');
   const [, room] = /## A chat room[^]*?```js\n([^]*?)```/.exec(manual)!;
   const config = 'destinations: [{ match: /topic/room.>, retainFor: 1h }]';
   const [server, chromium, cluster] = await Promise.all([

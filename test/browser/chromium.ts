@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
 
 /** A script that starts Debian's Chromium, and takes its arguments. */
-export const chromiumProgram: string = join(import.meta.dirname, '../../browser/start-chromium.sh');
+export const chromiumProgram: string = join(import.meta.dirname, 'start-chromium.sh');
 
 interface Reply {
   readonly id?: number;

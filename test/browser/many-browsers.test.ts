@@ -245,7 +245,7 @@ t.test('Prometheus reports a dead branch, and commands that expire at a branch',
   orders.kill('SIGKILL');
   await once(orders, 'exit');
   // The rule compares with the count of ten minutes ago.
-  const rules = readFileSync(new URL('../../../deploy/prometheus/lockstep-alerts.yml', import.meta.url), 'utf8');
+  const rules = readFileSync(new URL('../../deploy/prometheus/lockstep-alerts.yml', import.meta.url), 'utf8');
   writeFileSync(join(folder, 'alerts.yml'), rules.replaceAll('offset 10m', 'offset 3s'));
   writeFileSync(join(folder, 'passcode'), 'secret');
   const jobs = scraping

@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
+import { stripTypeScriptTypes } from 'node:module';
 import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
 
-/** The modules of this package. The compiled program is in `build`. */
-const modules = new URL('../../node_modules/', import.meta.url);
+/** The modules of this package. */
+const modules = new URL('../node_modules/', import.meta.url);
 
 const files: Readonly<Record<string, URL>> = {
-  '/page.js': new URL('page.js', import.meta.url),
+  '/page.js': new URL('page.ts', import.meta.url),
   '/rxjs.js': new URL('rxjs/dist/bundles/rxjs.umd.js', modules),
   '/stompjs.js': new URL('@stomp/stompjs/bundles/stomp.umd.js', modules),
   '/rx-stomp.js': new URL('@stomp/rx-stomp/bundles/rx-stomp.umd.js', modules),
@@ -22,6 +22,11 @@ const page = `<!doctype html><title>STOMP</title>
 <script src="/stompjs.js"></script>
 <script src="/rx-stomp.js"></script>
 `;
+
+async function readScript(file: URL): Promise<string> {
+  const text = await readFile(file, 'utf8');
+  return file.pathname.endsWith('.ts') ? stripTypeScriptTypes(text) : text;
+}
 
 /** A web server on loopback with the page that uses the libraries. */
 export class PageServer {
@@ -36,7 +41,7 @@ export class PageServer {
   static async start(): Promise<PageServer> {
     const server = createServer((request, response) => {
       const file = files[request.url ?? ''];
-      const content = file === undefined ? Promise.resolve(page) : readFile(fileURLToPath(file));
+      const content = file === undefined ? Promise.resolve(page) : readScript(file);
       content.then(
         (bytes) => {
           const type = file === undefined ? 'text/html' : 'text/javascript';

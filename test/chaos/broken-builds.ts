@@ -31,7 +31,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'acknowledges-before-sync': {
     edits: [
       {
-        file: 'driver/storage/group-writer.js',
+        file: 'driver/storage/group-writer.ts',
         from: "isSynced = this.#options.fsync === 'always'",
         to: 'isSynced = false',
       },
@@ -42,7 +42,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'forgets-duplicates': {
     edits: [
       {
-        file: 'core/build/src/state/messages/duplicate-ids.js',
+        file: 'core/src/state/messages/duplicate-ids.ts',
         from: 'const isNew = !this',
         to: 'const isNew = true || !this',
       },
@@ -54,18 +54,18 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'dispatches-as-stale-master': {
     edits: [
       {
-        file: 'raft-log/build/src/node/raft-node.js',
+        file: 'raft-log/src/node/raft-node.ts',
         from: 'leadership.ownTermCommitted && leadership.hasQuorumForRecentRound',
         to: 'leadership.ownTermCommitted',
       },
       {
-        file: 'raft-log/build/src/node/peers.js',
+        file: 'raft-log/src/node/peers.ts',
         from: 'this.hasQuorumWithinElectionTimeout = ',
         to: 'this.hasQuorumWithinElectionTimeout = true || ',
       },
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
-        file: 'core/build/src/master/dispatch/queue-dispatch.js',
+        file: 'core/src/master/dispatch/queue-dispatch.ts',
         from: 'awaited.hasRegistration(queue.name)',
         to: 'false',
       },
@@ -76,12 +76,12 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'forwards-and-forgets': {
     edits: [
       {
-        file: 'core/build/src/master/topics/topic-distribution.js',
+        file: 'core/src/master/topics/topic-distribution.ts',
         from: 'if (this.#isNodeAbsentOrLate())',
         to: 'if (false)',
       },
       {
-        file: 'core/build/src/master/topics/topic-distribution.js',
+        file: 'core/src/master/topics/topic-distribution.ts',
         from: 'number = Math.min(number, connection.confirmed);',
         to: ';',
       },
@@ -92,7 +92,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'counts-one-reason': {
     edits: [
       {
-        file: 'core/build/src/state/queues/queue-accounts.js',
+        file: 'core/src/state/queues/queue-accounts.ts',
         from: 'left[reason]++ === 0',
         to: 'left.acknowledged++ === 0',
       },
@@ -103,7 +103,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'waits-for-the-lease': {
     edits: [
       {
-        file: 'core/build/src/master/nodes/waiting-queues.js',
+        file: 'core/src/master/nodes/waiting-queues.ts',
         from: 'this.#awaited.areSilent = true;',
         to: 'return;',
       },
@@ -113,7 +113,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   },
   'stores-repeated-jms-sends': {
     edits: [
-      { file: 'messages/to-stomp-message.js', from: 'mayBeRepeated = isFaultTolerant', to: 'mayBeRepeated = false' },
+      { file: 'messages/to-stomp-message.ts', from: 'mayBeRepeated = isFaultTolerant', to: 'mayBeRepeated = false' },
     ],
     // The JMS clients drop their connections anyway.
     nemeses: [],
@@ -123,9 +123,9 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'reports-a-false-rollback': {
     edits: [
       {
-        file: 'session/jms-transactions.js',
-        from: 'client.answer(command, refusal));',
-        to: 'client.answer(command, this.#lastName === 3 ? acksMayBeLost : refusal));',
+        file: 'session/jms-transactions.ts',
+        from: 'client.answer(command, refusal),',
+        to: 'client.answer(command, this.#lastName === 3 ? acksMayBeLost : refusal),',
       },
     ],
     nemeses: [],
@@ -135,7 +135,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'prepares-replayed-branches': {
     edits: [
       {
-        file: 'xa/xa-branches.js',
+        file: 'xa/xa-branches.ts',
         from: 'const obstacle = transaction.findObstacle();',
         to: 'if (transaction.acknowledged.size === 0) return null; const obstacle = transaction.findObstacle();',
       },
@@ -146,13 +146,13 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   },
   'repeats-wire-ids': {
     edits: [
-      { file: 'messages/message-ids.js', from: 'connectionId: `ID:${session}`', to: "connectionId: 'ID:broker'" },
+      { file: 'messages/message-ids.ts', from: 'connectionId: `ID:${session}`', to: "connectionId: 'ID:broker'" },
       {
-        file: 'messages/message-ids.js',
+        file: 'messages/message-ids.ts',
         from: 'producerSequence: this.#producerSequence++',
         to: 'producerSequence: Number(messageId) || brokerSequence',
       },
-      { file: 'session/jms-consumers.js', from: 'consumer.adopt(ackId, deliveryCount)', to: 'false' },
+      { file: 'session/jms-consumers.ts', from: 'consumer.adopt(ackId, deliveryCount)', to: 'false' },
     ],
     nemeses: ['cut-off'],
     breaks: 'deadLetters',

@@ -17,7 +17,7 @@ import { clusterSystem } from './systems/cluster.ts';
 import { startLockstep } from './systems/lockstep.ts';
 import { testScenario } from './testing.ts';
 
-const reports = join(import.meta.dirname, '../../../.lockstep');
+const reports = join(import.meta.dirname, '../../.lockstep');
 
 t.test('the client libraries of other languages are installed', (t) => {
   t.same(missingPackages(), []);

@@ -12,7 +12,7 @@ import { applySettings, findAlarm, findMissingReasons, listAlarms } from '../sim
 import type { Incident, Scene, Site, Staged } from '../simulation/alarms/site.ts';
 import { operator, passcode, userEntry } from '../simulation/laws/run.ts';
 
-const rules = fileURLToPath(new URL('../../../deploy/prometheus/lockstep-alerts.yml', import.meta.url));
+const rules = fileURLToPath(new URL('../../deploy/prometheus/lockstep-alerts.yml', import.meta.url));
 /** The slowest rule waits five minutes. */
 const firingMsMax = 800_000;
 

@@ -66,7 +66,7 @@ export async function testEndings(t: Test, cluster: ProcessCluster): Promise<voi
     return handled + (await producer.drain(queue)).length;
   };
   for (const [name, consume, disconnect] of libraries) {
-    const page = readFileSync(new URL(`../../../docs/clients/${name}.md`, import.meta.url), 'utf8');
+    const page = readFileSync(new URL(`../../docs/clients/${name}.md`, import.meta.url), 'utf8');
     const [, shown] = /## Stop consuming\n[^]*?```js\n([^]*?)```/.exec(page)!;
     t.equal(await countAfter(consume, shown + disconnect), count, `${name}: the code of the page loses nothing`);
     t.equal(await countAfter(consume, disconnect), count, `${name}: a disconnect loses nothing`);

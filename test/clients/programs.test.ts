@@ -6,7 +6,7 @@ import type { Test } from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
-const directory = new URL('../../clients/programs/', import.meta.url);
+const directory = new URL('programs/', import.meta.url);
 
 const programs = [
   { client: 'stomp.py', command: '/usr/bin/python3', file: 'stomp_py.py', steps: 30 },

@@ -11,7 +11,7 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
-const deploy = fileURLToPath(new URL('../../../deploy/', import.meta.url));
+const deploy = fileURLToPath(new URL('../../deploy/', import.meta.url));
 
 /** Returns the output of promtool. @throws Error if it reports a problem. */
 function promtool(args: readonly string[], input = ''): string {

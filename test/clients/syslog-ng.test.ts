@@ -62,7 +62,7 @@ class SyslogNg {
 
 /** Starts a listener of stomp.py, and returns a function that returns its output. */
 function startListener(t: Test, port: number): () => string {
-  const program = new URL('../../clients/programs/reconnecting_listener.py', import.meta.url).pathname;
+  const program = new URL('programs/reconnecting_listener.py', import.meta.url).pathname;
   const child = spawn('/usr/bin/python3', [program, String(port)], { stdio: ['ignore', 'pipe', 'ignore'] });
   t.teardown(() => void child.kill('SIGKILL'));
   let output = '';

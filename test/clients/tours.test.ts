@@ -32,7 +32,7 @@ users:
     password: scrypt$ln=14,r=8,p=1$+q7CHF3O1aXOB0BvibS0pw$0lrEurnHA2TCY7AvU+FLK0S36uJKIHWWFR29/kZE034
 `;
 
-const programs = new URL('../../clients/programs/', import.meta.url);
+const programs = new URL('programs/', import.meta.url);
 
 interface Library {
   readonly name: string;
@@ -48,11 +48,11 @@ const libraries: readonly Library[] = [
   { name: 'php-stomp', command: ['/usr/bin/php', fileURLToPath(new URL('tour_php.php', programs))] },
   ...['stompit', 'stompjs', 'rx-stomp'].map((name) => ({
     name,
-    command: [process.execPath, fileURLToPath(new URL('tours/node-tour.js', import.meta.url)), name],
+    command: [process.execPath, fileURLToPath(new URL('tours/node-tour.ts', import.meta.url)), name],
   })),
   ...['stompjs by WebSocket', 'rx-stomp by WebSocket'].map((name) => ({
     name,
-    command: [process.execPath, fileURLToPath(new URL('tours/node-tour.js', import.meta.url)), name],
+    command: [process.execPath, fileURLToPath(new URL('tours/node-tour.ts', import.meta.url)), name],
     by: 'wsPort' as const,
   })),
 ];

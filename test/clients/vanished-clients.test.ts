@@ -12,7 +12,7 @@ import { program } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 import { VanishingHost } from '../harness/vanishing-host.ts';
 
-const subscriber = fileURLToPath(new URL('../../clients/programs/subscriber.py', import.meta.url));
+const subscriber = fileURLToPath(new URL('programs/subscriber.py', import.meta.url));
 const nodes = ['a', 'b', 'c'];
 const members = Object.fromEntries(nodes.map((node, i) => [node, `127.0.0.1:${7001 + i}`]));
 

@@ -6,7 +6,7 @@ import t from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
-const program = fileURLToPath(new URL('../../clients/programs/workers.py', import.meta.url));
+const program = fileURLToPath(new URL('programs/workers.py', import.meta.url));
 const config = 'destinations:\n  - { match: /queue/strict, strictGroupOrder: true, redeliveryDelay: 3s }\n';
 
 for (const failsOver of isShortRun ? [true] : [false, true]) {

@@ -6,7 +6,7 @@ import t from 'tap';
 
 import { isShortRun } from '@lockstep/testkit';
 
-const script = fileURLToPath(new URL('../../../scripts/build/measure.js', import.meta.url));
+const script = fileURLToPath(new URL('../../scripts/measure.ts', import.meta.url));
 
 interface Flow {
   readonly kind: string;

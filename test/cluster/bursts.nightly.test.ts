@@ -48,7 +48,7 @@ async function subscribe(port: number, name: string): Promise<Subscriber> {
 }
 
 t.test('a burst to 1,000 durable subscribers and their simultaneous disconnect cause no election', async (t) => {
-  const launch = { nodeOptions: ['--import', new URL('../harness/long-turns.js', import.meta.url).href] };
+  const launch = { nodeOptions: ['--import', new URL('../harness/long-turns.ts', import.meta.url).href] };
   const cluster = await ProcessCluster.start({ config: 'limits: { sendWait: 5m }', launch });
   t.teardown(() => cluster.stop());
   const master = await cluster.settled();

@@ -28,7 +28,7 @@ const outputs = [
 
 async function readPrograms(): Promise<string[]> {
   const ports = cluster.nodes.map(({ stompPort }) => String(stompPort));
-  const text = await readFile(new URL('../../../README.md', import.meta.url), 'utf8');
+  const text = await readFile(new URL('../../README.md', import.meta.url), 'utf8');
   const blocks = [...text.matchAll(/^```js\n(.*?)^```$/gms)].map(([, program = '']) => program);
   return [...clientPrograms(), ...blocks].map((program) =>
     program
@@ -39,9 +39,9 @@ async function readPrograms(): Promise<string[]> {
   );
 }
 
-/** Runs a program from this folder, where it finds the package. Calls back at each line that it prints. */
+/** Runs a program from a folder in which it finds the package. Calls back at each line that it prints. */
 async function run(program: string, index: number, onLine: (line: string, stop: () => void) => void): Promise<string> {
-  const file = join(import.meta.dirname, `guide-${index}.js`);
+  const file = join(import.meta.dirname, `../node_modules/.guide-${index}.mjs`);
   await writeFile(file, program);
   const child = spawn(process.execPath, [file], { stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';

@@ -13,12 +13,12 @@ import { until } from '../harness/until.ts';
 
 // The bug throws when the state is half changed: the queue's account has the message, and the queue does not.
 const bug = {
-  file: 'state/queues/queue-accounts.js',
+  file: 'state/queues/queue-accounts.ts',
   from: 'account.entered += messages;',
   to: "account.entered += messages; if (queue === '/queue/fatal') throw new TypeError('the inserted bug');",
 };
 // On a busy machine, the time slice could end after the first of three frames, and the node would die before the others.
-const endlessSlice = { file: 'connection/frame-queue.js', from: 'clock.monotonicMs() <= sliceEndMs', to: 'true' };
+const endlessSlice = { file: 'connection/frame-queue.ts', from: 'clock.monotonicMs() <= sliceEndMs', to: 'true' };
 const launch = { nodeOptions: nodeOptionsFor([bug, endlessSlice]) };
 const failure = /entry \d+ of the log \(enqueue for \/queue\/fatal\) cannot be applied: the inserted bug/;
 

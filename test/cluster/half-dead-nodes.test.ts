@@ -17,7 +17,7 @@ t.setTimeout(0);
 
 const one = { ack: 'client-individual', 'prefetch-count': 1 };
 const exclusive = { ...one, 'activemq.exclusive': true };
-const launch = { nodeOptions: ['--import', new URL('../harness/hanging-disk.js', import.meta.url).href] };
+const launch = { nodeOptions: ['--import', new URL('../harness/hanging-disk.ts', import.meta.url).href] };
 
 async function start(t: Test, masterWait: string, lease = '2s') {
   const config = `cluster: { lease: ${lease}, masterWait: ${masterWait} }`;

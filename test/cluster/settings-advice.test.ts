@@ -167,7 +167,7 @@ t.test('after a conversion', async (t) => {
   const old = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(old, 'listening');
   t.teardown(() => void old.close());
-  const definitions = join(import.meta.dirname, '../../../examples/moving/definitions.json');
+  const definitions = join(import.meta.dirname, '../../examples/moving/definitions.json');
   const from = `tcp://127.0.0.1:${(old.address() as AddressInfo).port}`;
   const shop = join(directory, 'shop');
   t.equal((await lockstep('convert', definitions, '--one-broker', '--to', shop, '--from', from)).code, 0);

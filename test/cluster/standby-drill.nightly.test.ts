@@ -12,7 +12,7 @@ import { adminLogin, clientLogin } from '../harness/secured-setup.ts';
 import { until } from '../harness/until.ts';
 
 const manual = ['docs/operate/takeover.md', 'docs/operate/site-return.md', 'docs/operate/standby.md']
-  .map((page) => readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8'))
+  .map((page) => readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8'))
   .join('\n');
 const cluster = await ProcessCluster.start({
   secured: true,

@@ -5,7 +5,7 @@ import type { Server } from './server.ts';
 /** The observed outcomes of each server, by the id of the behaviour. */
 export type Outcomes = Readonly<Record<Server['name'], ReadonlyMap<string, string>>>;
 
-const file = new URL('../../compatibility/outcomes.json', import.meta.url);
+const file = new URL('outcomes.json', import.meta.url);
 
 /** Reads the recorded outcomes, with which the tests compare the program. */
 export function readOutcomes(): Outcomes {

@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -15,11 +15,9 @@ import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
 
 import { printed } from '../harness/manual.ts';
-import { findNode, freshEnvironment, npm, root, runCommand, testedTarball } from '../package/run-command.ts';
+import { freshEnvironment, npm, root, runCommand, testedTarball } from '../package/run-command.ts';
 
 const lab = process.env['TEST_LAB'] ?? '';
-/** The only base image in the lab. */
-const labImage = 'node:24-slim';
 const dockerfile = 'deploy/container/Dockerfile';
 
 export class Engine {
@@ -107,35 +105,14 @@ export class Engine {
 
   /** The lab has no registry, so its Dockerfile has an installed package in place of the first stage. */
   async #startLab(): Promise<void> {
-    const steps = readFileSync(join(root, dockerfile), 'utf8');
-    const [, image, major] = /^FROM (node:(\d+)\S*)$/m.exec(steps)!;
-    // The lab builds the image while it starts, which is before it has the Dockerfile's base.
-    const checkout = join(this.folder, 'checkout');
-    cpSync(join(root, 'deploy'), join(checkout, 'deploy'), { recursive: true });
-    writeFileSync(join(checkout, dockerfile), steps.replaceAll(image!, labImage));
-    await runCommand([lab, 'image', await testedTarball(this.folder)], { cwd: checkout });
+    await runCommand([lab, 'image', await testedTarball(this.folder)], { cwd: root });
     await runCommand([lab, 'docker'], { cwd: root });
     await this.run(`
       cp -r "$LAB"/context/* .
-      sed 's/${labImage}/${image}/' Dockerfile > ${dockerfile}
-      rm Dockerfile
+      mv Dockerfile ${dockerfile}
       rm deploy/container/Dockerfile.dockerignore
       mkdir -p ~/.docker/cli-plugins
       ln -s "$(command -v docker-compose)" ~/.docker/cli-plugins`);
-    await this.#buildBaseImage(image!, major!);
-  }
-
-  /** Builds a stand-in for an image of Node.js, from the lab's image and that major version. */
-  async #buildBaseImage(image: string, major: string): Promise<void> {
-    const context = join(this.folder, 'base-image');
-    cpSync(findNode(major), join(context, 'node'), { dereference: true });
-    // Node.js needs this library, which a minimal Debian lacks.
-    const steps = [`FROM ${labImage}`, 'COPY node /usr/local/bin/', 'COPY libatomic.so.1 /usr/lib/'];
-    writeFileSync(join(context, 'Dockerfile'), steps.join('\n'));
-    chmodSync(context, 0o777);
-    await this.run(`
-      cp /usr/lib/*-linux-gnu/libatomic.so.1 ${context}
-      docker build --tag ${image} ${context}`);
   }
 
   async #stop(): Promise<void> {

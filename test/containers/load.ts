@@ -19,10 +19,10 @@ export class Load {
 
   /** `node`: a command that runs Node.js in a container of the image, with its standard input. */
   constructor(engine: Engine, node: string, uri: string, queue: string) {
-    copyFileSync(join(import.meta.dirname, 'load-program.js'), join(engine.folder, `${queue}.js`));
+    copyFileSync(join(import.meta.dirname, 'load-program.ts'), join(engine.folder, `${queue}.ts`));
     this.#engine = engine;
     this.#commandFor = (mode) =>
-      `${node} --input-type=module --eval "$(cat ${queue}.js)" ${mode} '${uri}' /queue/${queue}`;
+      `${node} --input-type=module-typescript --eval "$(cat ${queue}.ts)" ${mode} '${uri}' /queue/${queue}`;
     this.#child = engine.spawn(this.#commandFor('send'));
     this.#closed = once(this.#child, 'close');
     createInterface(this.#child.stdout).on('line', (line) => this.confirmed.push(line));

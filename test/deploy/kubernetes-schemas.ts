@@ -40,7 +40,8 @@ export function validate(manifest: Manifest): void {
  * finds such fields.
  */
 export function compileAsTypes(objects: readonly Manifest[]): string {
-  const folder = mkdtempSync(join(root, 'test/build/manifests-'));
+  // The compiler finds the models only from a folder of this package.
+  const folder = mkdtempSync(join(root, 'test/node_modules/.manifests-'));
   const lines = objects.map((object, i) => {
     const { source } = models[object.kind as keyof typeof models];
     // The Operator has `keep_firing_for`, but the models that know it need Node.js 22.

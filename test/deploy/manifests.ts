@@ -5,7 +5,7 @@ import type { IStatefulSet } from 'kubernetes-models/apps/v1';
 import type { IConfigMap, IContainer, IProbe } from 'kubernetes-models/v1';
 import { parseAllDocuments } from 'yaml';
 
-export const root: string = join(import.meta.dirname, '../../..');
+export const root: string = join(import.meta.dirname, '../..');
 
 export interface Manifest {
   readonly apiVersion: string;

@@ -30,7 +30,7 @@ const notRun: readonly (readonly [page: string, text: string, reason: string])[]
   ['operate/site-return', 'would be imported', output],
 ];
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 
 function pagesIn(folder: string): readonly string[] {
   const names = readdirSync(join(root, 'docs', folder)).filter((name) => name.endsWith('.md'));

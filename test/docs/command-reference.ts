@@ -78,6 +78,6 @@ export function commandReference(): string {
     ...Object.entries(groups).map(([heading, names]) => tableOf(heading, names.flatMap(named))),
     tableOf('Other commands', others),
   ].join('\n\n');
-  const page = readFileSync(new URL('../../../docs/reference/commands.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/reference/commands.md', import.meta.url), 'utf8');
   return page.replace(/^## Commands$.*?(?=^## )/ms, () => `${section}\n\n`);
 }

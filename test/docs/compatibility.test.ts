@@ -17,7 +17,7 @@ import {
 import { noSelectors } from '../compatibility/behaviours/missing-features.ts';
 import type { Outcomes } from '../compatibility/index.ts';
 
-const page = readFileSync(new URL('../../../docs/reference/compatibility.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/reference/compatibility.md', import.meta.url), 'utf8');
 
 t.test(
   'docs/reference/compatibility.md matches the outcomes, trials and notes of the suite (`pnpm measure compatibility --write` and `pnpm measure compatibility --networks --write` write it)',

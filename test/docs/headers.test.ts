@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { clientFrames, headerReference } from '@lockstep/stomp-server';
 import t from 'tap';
 
-const root = new URL('../../../', import.meta.url);
+const root = new URL('../../', import.meta.url);
 
 t.test(
   'docs/reference/headers.md matches the headers that the program reads (`pnpm run docs` writes it)',

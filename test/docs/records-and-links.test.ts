@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { releasedAddresses } from './released-addresses.ts';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const records = join(root, 'docs/internals/decisions');
 const files = readdirSync(records)
   .filter((name) => /^\d{4}-.*\.md$/.test(name))

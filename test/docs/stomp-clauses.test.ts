@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 const lines = readFileSync(join(root, 'docs/reference/stomp-conformance.md'), 'utf8').split('\n');
 
 /** Returns the cells of all table rows with this number of cells. */

@@ -99,7 +99,7 @@ t.test('every feature works alike after a restore, except as documented', async 
     t.match(await lockstep('import', file, '--admin', `127.0.0.1:${restored.adminPort}`), { code: 0 });
     await Promise.all(ways.map(async (way) => way.moveTo(restored)));
   });
-  const page = readFileSync(new URL('../../../docs/operate/export.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/operate/export.md', import.meta.url), 'utf8');
   for (const [title, { documented }] of Object.entries(differences))
     t.ok(page.includes(documented), `documented: ${title}`);
 });

@@ -23,7 +23,7 @@ const run = promisify(execFile);
 /** Allows for a busy machine, on which a node needs minutes to start. */
 const until = async (what: string, ask: () => Promise<boolean> | boolean): Promise<boolean> =>
   untilWithin(what, ask, 600_000);
-const examples = join(import.meta.dirname, '../../../examples/moving');
+const examples = join(import.meta.dirname, '../../examples/moving');
 const mover = { login: 'mover', passcode: 'mover-secret' };
 const [orders, audit, sales] = ['/queue/orders.new', '/queue/orders.audit', '/topic/sales.eu'];
 

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 
-const packages = join(import.meta.dirname, '../../../packages');
+const packages = join(import.meta.dirname, '../../packages');
 const declaration = /^export (?:abstract )?(?:async )?(?:class|interface|type|function\*?|const) (\w+)/gm;
 
 t.test('no two declarations are exported under the same name', (t) => {

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import t from 'tap';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 
 interface Case {
   readonly file: string;
@@ -118,7 +118,7 @@ function listOutsideCases(): readonly Case[] {
 
 const graphCases: readonly Case[] = [
   { file: 'packages/core/src/index-of.ts', code: named('@lockstep/kernel'), rule: null },
-  { file: 'packages/core/src/deep.ts', code: named('@lockstep/kernel/build/src/ids.js'), rule: deepImports },
+  { file: 'packages/core/src/deep.ts', code: named('@lockstep/kernel/src/ids.ts'), rule: deepImports },
   {
     file: 'packages/core/src/deep-type.ts',
     code: "export type { x } from '@lockstep/kernel/clock';",

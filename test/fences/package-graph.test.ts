@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import t from 'tap';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 
 /** `node`, and the packages that it is assembled from. */
 const ofNode = ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation', 'api', 'node'];
@@ -29,7 +29,7 @@ const graph: Readonly<Record<string, readonly string[]>> = {
   server: [...ofNode, 'platform', 'security', 'config', 'admin'],
   convert: [...ofNode, 'platform', 'security', 'config'],
   cli: [...ofNode, 'platform', 'security', 'config', 'admin', 'server', 'convert'],
-  // Only a script, which finds the compiled or bundled `cli`.
+  // Only a script, which finds the bundle or the sources of `cli`.
   broker: [],
   // Only the types of the admin API, because the console runs in a browser.
   console: ['kernel', 'admin'],

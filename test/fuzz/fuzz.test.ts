@@ -9,7 +9,7 @@ import type { FuzzTarget } from './fuzz-target.ts';
 import { fuzzTargets } from './fuzz-targets.ts';
 import { minimise } from './minimise.ts';
 
-const corpus = new URL('../../fuzz/corpus/', import.meta.url);
+const corpus = new URL('corpus/', import.meta.url);
 
 const targets = fuzzTargets();
 

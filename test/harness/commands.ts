@@ -15,8 +15,8 @@ interface Output {
 
 // The commands come from the same build as the nodes.
 const finder = new URL('find-program.js', pathToFileURL(program));
-const { findProgram } = (await import(finder.href)) as { findProgram: () => URL };
-const { runCommand } = (await import(new URL('main.js', findProgram()).href)) as {
+const { findProgram } = (await import(finder.href)) as { findProgram: () => { readonly main: string } };
+const { runCommand } = (await import(findProgram().main)) as {
   runCommand: (args: readonly string[]) => Promise<number>;
 };
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-const root = new URL('../../../', import.meta.url);
+const root = new URL('../../', import.meta.url);
 
 /**
  * The code blocks of a page of the manual, which a test runs in order. The test checks that no block is left, so it has

@@ -7,7 +7,6 @@ export { Authority } from './certificates.ts';
 export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';
 export type { QueueCounts } from './queue-counts.ts';
-export { findNode } from '../package/run-command.ts';
 export { freePorts } from './free-ports.ts';
 export { enterOwnNetwork } from './packet-filter.ts';
 export { FailoverRecipe } from '../clients/failover-recipe.ts';

@@ -1,9 +1,4 @@
-/**
- * Preloaded (`node --import`) into a process that runs one mutant. Inserts the bug that `LOCKSTEP_MUTANT` names into the compiled files
- * when they are loaded, so that shipped code needs no switch for it.
- */
-import { register } from 'node:module';
-
+/** Preloaded (`node --import`) into a process that runs one mutant. Inserts the bug that `LOCKSTEP_MUTANT` names. */
 import { branchMutants } from '../mutants/branch-mutants.ts';
 import { featureMutants } from '../mutants/feature-mutants.ts';
 import { neighbourMutants } from '../mutants/neighbour-mutants.ts';
@@ -11,6 +6,7 @@ import { networkMutants } from '../mutants/network-mutants.ts';
 import { rightsMutants } from '../mutants/rights-mutants.ts';
 import { sourceMutants } from '../mutants/source-mutants.ts';
 import { sequenceMutants } from '../mutants/sequence-mutants.ts';
+import { installEdits } from './source-edits.ts';
 
 const mutant = [
   ...sourceMutants,
@@ -21,4 +17,4 @@ const mutant = [
   ...rightsMutants,
   ...neighbourMutants,
 ].find(({ name }) => name === process.env['LOCKSTEP_MUTANT']);
-if (mutant?.edits !== undefined) register(new URL('mutant-hooks.js', import.meta.url), { data: mutant.edits });
+if (mutant?.edits !== undefined) installEdits(mutant.edits);

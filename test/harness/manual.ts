@@ -24,7 +24,7 @@ export function commandsIn(block: string): readonly string[] {
 
 /** Returns the code within the sentences and tables of a page. */
 export function inlineCodeOf(page: string): readonly string[] {
-  const text = readFileSync(new URL(`../../../docs/${page}.md`, import.meta.url), 'utf8');
+  const text = readFileSync(new URL(`../../docs/${page}.md`, import.meta.url), 'utf8');
   return [...text.matchAll(/`([^`\n]+)`/g)].map(([, code = '']) => code);
 }
 

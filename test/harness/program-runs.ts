@@ -4,9 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
-import { isShortRun } from '@lockstep/testkit';
-
-export const program: string = fileURLToPath(new URL('../../../packages/broker/bin/lockstep.js', import.meta.url));
+export const program: string = fileURLToPath(new URL('../../packages/broker/bin/lockstep.js', import.meta.url));
 
 export interface Ended {
   readonly code: number | null;
@@ -18,8 +16,6 @@ export interface Ended {
 export interface Launch {
   /** `lockstep.js` of another build. Default: this checkout. */
   readonly build?: string;
-  /** The path of another Node.js. Default: that of the test. */
-  readonly node?: string;
   /** A command that runs Node in its own process, such as valgrind. */
   readonly wrapper?: readonly string[];
   /** Options for Node itself. */
@@ -35,18 +31,12 @@ const endsWithParent = 'LOCKSTEP_ENDS_WITH_STDIN=yes';
 const clientThreads = process.env['TEST_CLIENT_THREADS'];
 
 /**
- * The test runner's flag that delays V8's optimising compiler, which saves a tenth of the CPU time of a short-lived node. Full runs
- * start nodes as users do.
- */
-const defaultNodeOptions = isShortRun ? process.execArgv.filter((flag) => flag.startsWith('--interrupt-budget')) : [];
-
-/**
  * Starts `lockstep ARGS` with pipes for its output. A node does not outlive the test. tap adds a loader to NODE_OPTIONS inside `spawn`, which handles signals that Node
  * ignores otherwise (SIGXFSZ); `env` removes it again.
  */
 export function spawnProgram(
   args: readonly string[],
-  { build = program, node = process.execPath, wrapper = [], nodeOptions, variables = {} }: Launch = {},
+  { build = program, wrapper = [], nodeOptions = [], variables = {} }: Launch = {},
 ): ChildProcessByStdio<Writable | null, Readable, Readable> {
   const isNode = args[0] === 'start';
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_')));
@@ -56,8 +46,7 @@ export function spawnProgram(
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   if (isNode) assignments.push(endsWithParent);
   if (isNode && clientThreads !== undefined) assignments.unshift(`LOCKSTEP_CLIENT_THREADS=${clientThreads}`);
-  const options = nodeOptions ?? (isNode ? defaultNodeOptions : []);
-  const command = ['-u', 'NODE_OPTIONS', ...assignments, ...wrapper, node, ...options, build, ...args];
+  const command = ['-u', 'NODE_OPTIONS', ...assignments, ...wrapper, process.execPath, ...nodeOptions, build, ...args];
   return isNode
     ? spawn('env', command, { env, stdio: ['pipe', 'pipe', 'pipe'] })
     : spawn('env', command, { env, stdio: ['ignore', 'pipe', 'pipe'] });

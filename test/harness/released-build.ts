@@ -2,14 +2,17 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { isShortRun } from '@lockstep/testkit';
 
 const run = promisify(execFile);
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+const root = fileURLToPath(new URL('../../', import.meta.url));
+
+/** Keeps the builds between runs. It is outside `node_modules`, where Node.js runs no TypeScript. */
+export const releasesFolder: string = join(root, '.tap/released');
 
 /** The commits of the released versions. Later versions must open their data, and run beside the newest one. */
 export const releasedCommits = {
@@ -59,7 +62,7 @@ export function buildReleased(version: ReleasedVersion): Promise<string> {
  * the path of its `lockstep.js`.
  */
 export async function buildCommit(commit: string): Promise<string> {
-  const directory = join(root, 'node_modules/.cache/lockstep-released', commit);
+  const directory = join(releasesFolder, commit);
   const built = join(directory, 'packages/broker/bin/lockstep.js');
   if (existsSync(built)) return built;
   try {
@@ -69,8 +72,7 @@ export async function buildCommit(commit: string): Promise<string> {
     throw new Error(`the repository lacks the commit ${commit}: ${remedy}`, { cause: error });
   }
   // The folder gets its name when the build is complete, so that an interrupted build is not used.
-  // It is built outside `node_modules`, where the compiler refuses to name inferred types of libraries.
-  const unfinished = join(root, '.tap', `released-${commit}.${process.pid}`);
+  const unfinished = `${directory}.${process.pid}`;
   await mkdir(unfinished, { recursive: true });
   try {
     const archive = join(unfinished, 'source.tar');
@@ -83,7 +85,6 @@ export async function buildCommit(commit: string): Promise<string> {
     // Later versions are published as a bundle, which starts in half the time.
     const bundler = 'scripts/package/bundle-program.js';
     if (existsSync(join(unfinished, bundler))) await runIn(unfinished, process.execPath, bundler);
-    await mkdir(dirname(directory), { recursive: true });
     // Another run may have finished first.
     await rename(unfinished, directory).catch((error: unknown) => {
       if (!existsSync(built)) throw error;

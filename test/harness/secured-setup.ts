@@ -106,7 +106,7 @@ export class SecuredSetup {
   launch({ nodeOptions = [], variables = {}, ...launch }: Launch, address: string | undefined): Launch {
     return {
       ...launch,
-      nodeOptions: [...nodeOptions, '--import', new URL('imitated-lookups.js', import.meta.url).href],
+      nodeOptions: [...nodeOptions, '--import', new URL('imitated-lookups.ts', import.meta.url).href],
       variables: {
         ...variables,
         IMITATED_LOOKUPS: join(this.#directory, 'lookups.json'),

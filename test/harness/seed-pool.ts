@@ -31,9 +31,7 @@ const hungMs = 1_800_000;
 const workerFlags = [
   // Most objects live for a few events; with a large young generation hardly any is copied.
   '--max-semi-space-size=32',
-  // Passes on this flag, which the test runner sets.
-  ...process.execArgv.filter((flag) => flag.startsWith('--interrupt-budget')),
-  `--import=${new URL('load-mutant.js', import.meta.url).href}`,
+  `--import=${new URL('load-mutant.ts', import.meta.url).href}`,
 ];
 
 /** The invariant in a report if the worker itself has failed, and not the code under test. */
@@ -73,7 +71,7 @@ export async function runSeeds(
   next: (worker: number) => SeedJob | null,
   done: (job: SeedJob, report: SeedReport, worker: number) => void,
 ): Promise<void> {
-  const program = fileURLToPath(new URL('seed-worker.js', import.meta.url));
+  const program = fileURLToPath(new URL('seed-worker.ts', import.meta.url));
   const runWorker = async (worker: number): Promise<void> => {
     let child: ChildProcess | null = null;
     let mutant: string | undefined;

@@ -62,7 +62,7 @@ async function start(command: string, args: readonly string[]): ReturnType<Subsc
 }
 
 function startJms(node: ProcessNode, ...args: readonly (string | number)[]): ReturnType<Subscriber> {
-  const source = join(import.meta.dirname, '../../jms/Burst.java');
+  const source = join(import.meta.dirname, 'Burst.java');
   return start('java', [...javaOptionsFor('6'), source, openWireUriOf(node), ...args.map(String)]);
 }
 

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { checkMavenBuild } from '../harness/maven.ts';
 import type { Library } from '../clients/examples/libraries.ts';
 
-const project = join(import.meta.dirname, '../../../examples/jms');
+const project = join(import.meta.dirname, '../../examples/jms');
 const sources = 'src/main/java/com/example/orders';
 /** It runs too briefly to gain from the optimising compiler. JVMs in different namespaces would share a file of counters. */
 const options = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'];

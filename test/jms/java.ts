@@ -10,7 +10,7 @@ import type { Test } from 'tap';
 
 import { checkMavenBuild } from '../harness/maven.ts';
 
-const project = join(import.meta.dirname, '../../jms');
+const project = import.meta.dirname;
 /** The folder with the driver's classes and libraries. */
 export const driverBuild: string = join(project, 'target');
 const classes = join(driverBuild, 'classes');

@@ -20,7 +20,7 @@ import { describeMessage, JmsClient, nextMessage, outcomeOfCall } from './jms-cl
 import type { JmsSession } from './jms-client.ts';
 import { messageKinds, randomMessage, randomProperties } from './oracle/random-messages.ts';
 
-const example = join(import.meta.dirname, '../../jms/activemq.xml');
+const example = join(import.meta.dirname, 'activemq.xml');
 const orders = 'queue://orders.new';
 const sales = 'topic://sales.eu';
 const parcels = 'topic://VirtualTopic.parcels';

@@ -70,7 +70,7 @@ t.test('each intended difference exists', async (t) => {
 });
 
 t.test('the manual lists the intended differences', async (t) => {
-  const page = readFileSync(new URL('../../../docs/reference/jms-differences.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/reference/jms-differences.md', import.meta.url), 'utf8');
   const [, , ...topics] = [...page.matchAll(/^\| (.+?) \|/gm)].map(([, topic]) => topic);
   t.strictSame(
     topics,

@@ -38,7 +38,7 @@ t.teardown(() => void proxy.close());
 const lookups = join(folder, 'lookups.json');
 writeFileSync(lookups, JSON.stringify({ [hidden]: { fails: true } }));
 const launch = {
-  nodeOptions: ['--import', new URL('../harness/imitated-lookups.js', import.meta.url).href],
+  nodeOptions: ['--import', new URL('../harness/imitated-lookups.ts', import.meta.url).href],
   variables: {
     IMITATED_LOOKUPS: lookups,
     https_proxy: `http://node:p%40ss@127.0.0.1:${(proxy.address() as AddressInfo).port}`,

@@ -14,7 +14,7 @@ export interface Verdict {
 
 /** Searches all states of a model in this folder for a failing assertion. `directory`: an empty one, for spin's files. */
 export async function check(model: string, directory: string, macros: readonly string[] = []): Promise<Verdict> {
-  const source = fileURLToPath(new URL(`../../models/${model}.pml`, import.meta.url));
+  const source = fileURLToPath(new URL(`${model}.pml`, import.meta.url));
   const options = { cwd: directory };
   await run('spin', ['-a', ...macros.map((macro) => `-D${macro}`), source], options);
   await run('gcc', ['-O2', '-DSAFETY', '-DNOREDUCE', '-o', 'pan', 'pan.c'], options);

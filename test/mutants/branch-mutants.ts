@@ -1,6 +1,6 @@
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const commands = 'core/build/src/state/branches/branch-commands.js';
+const commands = 'core/src/state/branches/branch-commands.ts';
 
 /** `faults`: the faults that reveal the bug. Default: all. */
 function broken(name: string, edit: SourceEdit, faults?: readonly string[]): Mutant {
@@ -12,13 +12,13 @@ function broken(name: string, edit: SourceEdit, faults?: readonly string[]): Mut
 export const branchMutants: readonly Mutant[] = [
   broken(
     'XA: a new master delivers the messages that a branch holds',
-    { file: 'core/build/src/master/master-parts.js', from: 'markHeldMessages(context);', to: '' },
+    { file: 'core/src/master/master-parts.ts', from: 'markHeldMessages(context);', to: '' },
     ['transfer'],
   ),
   broken(
     'XA: a new master gives a message that is handed back to another consumer',
     {
-      file: 'core/build/src/master/nodes/sequence-proposals.js',
+      file: 'core/src/master/nodes/sequence-proposals.ts',
       from: 'consumer.dispatch.inFlight.assignSettlement(consumer, position);',
       to: ';',
     },
@@ -37,7 +37,7 @@ export const branchMutants: readonly Mutant[] = [
       return this.#state.onRareChange?.();`,
   }),
   broken('XA: a snapshot lacks the outcomes of branches', {
-    file: 'core/build/src/snapshot/branches.js',
+    file: 'core/src/snapshot/branches.ts',
     from: 'this.#branches.outcomes.set(input.text(), readStatus(input));',
     to: 'input.text(); readStatus(input);',
   }),

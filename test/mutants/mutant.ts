@@ -3,7 +3,7 @@ import type { Complaint } from '@lockstep/raft-log/trials';
 import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { ClusterMutation } from '../simulation/sim-cluster.ts';
 
-/** One change to a compiled file, made when the file is loaded. */
+/** One change to a source file, made when the file is loaded. */
 export interface SourceEdit {
   /** The end of the file's path. */
   readonly file: string;
@@ -29,6 +29,6 @@ export interface Mutant {
   readonly isSteady?: boolean;
   /** The bug has an effect in networks of brokers (`simulation/networks`), most often in those with these choices. */
   readonly network?: NetworkChoices;
-  /** Changes to the compiled code, for bugs that no subclass can have. */
+  /** Changes to the sources, for bugs that no subclass can have. */
   readonly edits?: readonly SourceEdit[];
 }

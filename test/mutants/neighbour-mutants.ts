@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const consumer = 'core/build/src/master/dispatch/consumer.js';
+const consumer = 'core/src/master/dispatch/consumer.ts';
 
 /** The trial is imported when it runs, after the edits apply. */
 const trial: NonNullable<Mutant['trial']> = {
@@ -24,7 +24,7 @@ export const neighbourMutants: readonly Mutant[] = [
     name: 'explain does not name the job that runs alone',
     edits: [
       {
-        file: 'node/build/src/explain/message-reasons.js',
+        file: 'node/src/explain/message-reasons.ts',
         from: 'return workers.slice(0, aloneMax)',
         to: 'return workers.slice(0, 0)',
       },
@@ -36,8 +36,8 @@ export const neighbourMutants: readonly Mutant[] = [
     name: 'replies wait while their forward queue has a backlog',
     edits: [
       {
-        file: 'core/build/src/master/links/topics/forward-reader.js',
-        from: '#judge(link, queue, message) {',
+        file: 'core/src/master/links/topics/forward-reader.ts',
+        from: '#judge(link: AnyLink, queue: ForwardQueue, message: WaitingForward): Verdict {',
         to: `#judge(link, queue, message) {
           const hasBacklog = this.#cursors.get(queue.name).get(link).origins !== null;
           if (hasBacklog && !isNamedTopic(message.destination)) return 'wait';`,

@@ -1,12 +1,12 @@
 import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const demand = 'core/build/src/master/links/demand/network-demand.js';
-const masterLinks = 'core/build/src/master/links/master-links.js';
-const commands = 'core/build/src/state/links/link-commands.js';
-const recovery = 'core/build/src/state/links/link-recovery.js';
-const local = 'core/build/src/master/links/local-broker.js';
-const incoming = 'core/build/src/master/links/transfers/transfer-writer.js';
+const demand = 'core/src/master/links/demand/network-demand.ts';
+const masterLinks = 'core/src/master/links/master-links.ts';
+const commands = 'core/src/state/links/link-commands.ts';
+const recovery = 'core/src/state/links/link-recovery.ts';
+const local = 'core/src/master/links/local-broker.ts';
+const incoming = 'core/src/master/links/transfers/transfer-writer.ts';
 
 /** The last statement before a new master's links begin. */
 const opening = 'local.connect(context.remoteDemand, (message) => unstored.send(message));';
@@ -34,22 +34,26 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'the forward queues have no share',
     { shape: 'pair', outage: { limit: 'store', event: 'none' } },
-    after('core/build/src/master/limits/forward-limits.js', 'fitsWindows(added) {', 'return true;'),
+    after('core/src/master/limits/forward-limits.ts', 'fitsWindows(added: QueueAmounts): boolean {', 'return true;'),
   ),
   broken(
     'a full forward queue takes messages in transit',
     { shape: 'star', outage: { limit: 'drop-oldest', event: 'none' } },
-    after('core/build/src/master/limits/forward-limits.js', 'refusesTransit(queue, topic, size) {', 'return false;'),
+    after(
+      'core/src/master/limits/forward-limits.ts',
+      'refusesTransit(queue: string, topic: string, size: number): boolean {',
+      'return false;',
+    ),
   ),
   broken(
     'an empty broker passes for its former cluster',
     { shape: 'pair', outage: { limit: 'wait', event: 'empty' } },
-    after(local, 'get foundedAs() {', 'return 0;'),
+    after(local, 'get foundedAs(): number {', 'return 0;'),
   ),
   broken(
     'a collecting queue announces no demand',
     { shape: 'pair', outage: { limit: 'wait', event: 'none' } },
-    after('core/build/src/state/declarations/declarations.js', 'onlyCollects(queue) {', 'return false;'),
+    after('core/src/state/declarations/declarations.ts', 'onlyCollects(queue: string): boolean {', 'return false;'),
   ),
   broken(
     'routes are not checked for loops',
@@ -60,11 +64,11 @@ export const networkMutants: readonly NetworkMutant[] = [
       to: 'return true;',
     },
   ),
-  broken('demand is not withdrawn', quiet, after(demand, 'endDemand(destination) {', 'return;')),
+  broken('demand is not withdrawn', quiet, after(demand, 'endDemand(destination: string): void {', 'return;')),
   broken(
     'received topic messages are not recorded',
     { ...outages, intervention: 'release' },
-    after('core/build/src/links/received-numbers.js', 'add(number) {', 'return true;'),
+    after('core/src/links/received-numbers.ts', 'add(number: number): boolean {', 'return true;'),
   ),
   broken(
     'the record of received topic messages is lost with the master',
@@ -83,8 +87,8 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'the receiver accepts transfers out of order',
     quiet,
-    { file: 'core/build/src/links/received-series.js', from: 'number === received + 1', to: 'number > received' },
-    after(incoming, 'receiveMessage(received) {', 'if (received.number === 7) return true;'),
+    { file: 'core/src/links/received-series.ts', from: 'number === received + 1', to: 'number > received' },
+    after(incoming, 'receiveMessage(received: ReceivedTransfer): boolean {', 'if (received.number === 7) return true;'),
   ),
   broken(
     'a new master releases bound messages before their series has ended',
@@ -102,17 +106,17 @@ export const networkMutants: readonly NetworkMutant[] = [
     ),
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {
-    file: 'core/build/src/master/links/transfers/transfer-admission.js',
-    from: 'addressees.includesThisBroker && isTopic(message.destination)',
+    file: 'core/src/master/links/transfers/transfer-admission.ts',
+    from: 'addressees!.includesThisBroker && isTopic(message.destination)',
     to: 'false',
   }),
   broken('a refused message waits behind its successor in a strict group', smallQueues, {
-    file: 'core/build/src/master/dispatch/group-heads.js',
+    file: 'core/src/master/dispatch/group-heads.ts',
     from: 'group?.takenBy === null',
     to: 'false',
   }),
   broken('a link that is down ends the interests behind it', outages, {
-    file: 'core/build/src/master/links/routing/interest-synchronizer.js',
+    file: 'core/src/master/links/routing/interest-synchronizer.ts',
     from: 'return !durable && unreachableMs >= this.#holdMs;',
     to: 'return true;',
   }),
@@ -124,15 +128,19 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'a series continues with a restored broker',
     restores,
-    after('core/build/src/master/links/protocol/outgoing-messages.js', 'mustEnd(series, peer) {', 'return false;'),
+    after(
+      'core/src/master/links/protocol/outgoing-messages.ts',
+      'mustEnd(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {',
+      'return false;',
+    ),
   ),
   broken('a message never returns to a broker on its path', quiet, {
-    file: 'core/build/src/master/links/routing/message-router.js',
+    file: 'core/src/master/links/routing/message-router.ts',
     from: 'if (visits === 0)',
     to: 'if (visits > 0) return Infinity; else',
   }),
   broken('new credit of a link resumes no queue', quiet, {
-    file: 'core/build/src/master/links/demand/demand-exchange.js',
+    file: 'core/src/master/links/demand/demand-exchange.ts',
     from: 'remoteDemand.resume(creditKey, name);',
     to: '',
   }),
@@ -145,26 +153,26 @@ export const networkMutants: readonly NetworkMutant[] = [
     'a link does not return to the topic messages that it has passed over',
     { ...outages, shape: 'ring' },
     {
-      file: 'core/build/src/master/links/topics/forward-cursor.js',
+      file: 'core/src/master/links/topics/forward-cursor.ts',
       from: 'this.from = Math.min(this.from, first.position);',
       to: ';',
     },
   ),
   broken('a message that a filter stops is kept', quiet, {
-    file: 'core/build/src/state/links/replicated-link-state.js',
+    file: 'core/src/state/links/replicated-link-state.ts',
     from: 'return isKnown &&',
     to: 'return false &&',
   }),
   broken('topic copies that return from a series are deleted', outages, {
     file: commands,
-    from: "addForward(this.#state, item.forward, reason === 'message' ? 'oversized' : 'returned');",
+    from: "addForward(this.#state, item.forward!, reason === 'message' ? 'oversized' : 'returned');",
     to: ';',
   }),
   broken(
     'a topic copy for one link ends the forward for all brokers',
     { ...quiet, shape: 'star' },
     {
-      file: 'core/build/src/state/links/forward-queues.js',
+      file: 'core/src/state/links/forward-queues.ts',
       from: 'for (const [broker] of copy.to) {',
       to: 'for (const broker of state.messages.directory.forwardQueues.keys()) {',
     },
@@ -175,19 +183,19 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: "item.destination, 'acknowledged'",
   }),
   broken('a link drops the mark of a redelivery', quiet, {
-    file: 'core/build/src/master/links/transfers/transfer-reader.js',
+    file: 'core/src/master/links/transfers/transfer-reader.ts',
     from: 'const wasReturned = ',
     to: 'const wasReturned = false && ',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
-    file: 'core/build/src/master/links/topics/unstored-messages.js',
+    file: 'core/src/master/links/topics/unstored-messages.ts',
     from: 'Math.max(this.#lastStoredPosition, this.#lastInterestPosition)',
     to: 'this.#lastInterestPosition',
   }),
   broken('a repair does not mark the messages that a lost entry may have sent', repairs, {
     file: recovery,
-    from: '#markQueued(before, isExempt) {',
-    to: '#markQueued(before, isExempt) { return;',
+    from: '#markQueued(before: number, isExempt: (queue: string) => boolean): void {',
+    to: '#markQueued(before: number, isExempt: (queue: string) => boolean): void { return;',
   }),
   broken('a repair gives new numbers to messages in transfer', repairs, {
     file: commands,

@@ -4,7 +4,7 @@ import type { ClusterMutation } from '../simulation/sim-cluster.ts';
 import type { Mutant, SourceEdit } from './mutant.ts';
 
 function edit(module: string, from: string, to: string): SourceEdit {
-  return { file: `raft-log/build/src/node/${module}.js`, from, to };
+  return { file: `raft-log/src/node/${module}.ts`, from, to };
 }
 
 /** A bug that is tested with pure Raft nodes. The trials are imported when one runs, after the edits apply. */
@@ -108,7 +108,7 @@ export const nodeMutants: readonly Mutant[] = [
     stormy,
     edit(
       'follower-state',
-      'onAppend(append) {',
+      'onAppend(append: AppendRequest): void {',
       'onAppend(append) { append = { ...append, previousTerm: this.#member.log.termAt(append.previousIndex) ?? append.previousTerm };',
     ),
   ),
@@ -127,7 +127,11 @@ export const nodeMutants: readonly Mutant[] = [
   amongNodes(
     'the old configuration is used until the new one is committed',
     changing,
-    edit('member', '#use(inUse) {', '#use(inUse) { inUse = this.log.configurations.at(this.commitIndex);'),
+    edit(
+      'member',
+      '#use(inUse: ConfigurationAt): void {',
+      '#use(inUse) { inUse = this.log.configurations.at(this.commitIndex);',
+    ),
     edit('member', 'this.commitIndex = index;', '{ this.commitIndex = index; this.#use(null); }'),
   ),
   amongNodes(

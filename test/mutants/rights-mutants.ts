@@ -1,9 +1,9 @@
 import type { Mutant } from './mutant.ts';
 
-const file = 'security/build/src/decide-access.js';
-const rules = 'security/build/src/permission-rules.js';
-const sendPlan = 'stomp-server/build/src/session/send/send-plan.js';
-const creditWatch = 'core/build/src/master/links/demand/credit-watch.js';
+const file = 'security/src/decide-access.ts';
+const rules = 'security/src/permission-rules.ts';
+const sendPlan = 'stomp-server/src/session/send/send-plan.ts';
+const creditWatch = 'core/src/master/links/demand/credit-watch.ts';
 
 /** The generator is imported when it runs, after the edits apply. */
 function trialWith(forms?: readonly string[]): NonNullable<Mutant['trial']> {
@@ -43,15 +43,15 @@ export const rightsMutants: readonly Mutant[] = [
   {
     name: 'A::A does not reach the consumers of /queue/A',
     trial,
-    edits: [{ file: 'core/build/src/edge/queues/bare-subscriptions.js', from: 'queues.has(own)', to: 'false' }],
+    edits: [{ file: 'core/src/edge/queues/bare-subscriptions.ts', from: 'queues.has(own)', to: 'false' }],
   },
   {
     name: 'a writer makes an existing queue a stream',
     trial,
     edits: [
       {
-        file: 'core/build/src/master/declarations/declared-queues.js',
-        from: "if (scope !== 'new')\n            return scope === 'any';",
+        file: 'core/src/master/declarations/declared-queues.ts',
+        from: "if (scope !== 'new') return scope === 'any';",
         to: "return scope !== 'none';",
       },
     ],
@@ -66,7 +66,7 @@ export const rightsMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: 'stomp-server/build/src/session/subscribe/subscribe-plan.js',
+        file: 'stomp-server/src/session/subscribe/subscribe-plan.ts',
         from: 'stream === undefined ?',
         to: 'true ?',
       },
@@ -77,7 +77,7 @@ export const rightsMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: 'core/build/src/master/declarations/declared-queues.js',
+        file: 'core/src/master/declarations/declared-queues.ts',
         from: '{ ...wanted, hasTopicLimits: true }',
         to: 'wanted',
       },
@@ -89,20 +89,20 @@ export const rightsMutants: readonly Mutant[] = [
     edits: [
       { file: creditWatch, from: 'host === ofKey && ', to: '' },
       { file: creditWatch, from: ' && hostOf(next.value) === host', to: '' },
-      { file: 'node/build/src/links/host-transport.js', from: 'this.#break(foreignName)', to: '' },
+      { file: 'node/src/links/host-transport.ts', from: 'this.#break(foreignName)', to: '' },
     ],
   },
   {
     name: 'a user of another virtual host enters the default one',
     trial,
-    edits: [{ file: 'security/build/src/host-permissions.js', from: 'this.virtualHosts.size === 0 ||', to: 'true ||' }],
+    edits: [{ file: 'security/src/host-permissions.ts', from: 'this.virtualHosts.size === 0 ||', to: 'true ||' }],
   },
   {
     name: 'temporary names have no secret',
     trial,
     edits: [
       {
-        file: 'stomp-server/build/src/session/names/temporary-destinations.js',
+        file: 'stomp-server/src/session/names/temporary-destinations.ts',
         from: 'this.#owner, secret)',
         to: 'this.#owner)',
       },
@@ -113,7 +113,7 @@ export const rightsMutants: readonly Mutant[] = [
     trial: trialWith(['named-temp-queue']),
     edits: [
       {
-        file: 'stomp-server/build/src/session/names/chosen-names.js',
+        file: 'stomp-server/src/session/names/chosen-names.ts',
         from: "this.#context.access.owner ?? ''",
         to: "''",
       },
@@ -124,7 +124,7 @@ export const rightsMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: 'admin/build/src/login/admin-authenticator.js',
+        file: 'admin/src/login/admin-authenticator.ts',
         from: 'security.isOperator({ user, groups })',
         to: 'true',
       },

@@ -1,11 +1,11 @@
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const core = 'core/build/src';
-const proposals = `${core}/master/nodes/sequence-proposals.js`;
-const attachments = `${core}/master/nodes/attachments.js`;
-const sequenceCommands = `${core}/state/nodes/sequence-commands.js`;
-const queueDispatch = `${core}/master/dispatch/queue-dispatch.js`;
-const inFlight = `${core}/master/dispatch/in-flight-messages.js`;
+const core = 'core/src';
+const proposals = `${core}/master/nodes/sequence-proposals.ts`;
+const attachments = `${core}/master/nodes/attachments.ts`;
+const sequenceCommands = `${core}/state/nodes/sequence-commands.ts`;
+const queueDispatch = `${core}/master/dispatch/queue-dispatch.ts`;
+const inFlight = `${core}/master/dispatch/in-flight-messages.ts`;
 
 /** Brokers over one log, without disks and Raft. The trial is imported when it runs, after the edits apply. */
 export const trial: NonNullable<Mutant['trial']> = {
@@ -17,7 +17,7 @@ export const trial: NonNullable<Mutant['trial']> = {
 };
 
 const omitsCommand: SourceEdit = {
-  file: `${core}/edge/nodes/master-attachment.js`,
+  file: `${core}/edge/nodes/master-attachment.ts`,
   from: 'this.#completedNumber() + 1',
   to: 'this.#completedNumber() + 2',
 };
@@ -67,7 +67,7 @@ export const sequenceMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: `${core}/edge/queues/queue-subscription.js`,
+        file: `${core}/edge/queues/queue-subscription.ts`,
         from: 'positions, counts } of this.outstanding)',
         to: 'positions, counts } of [])',
       },
@@ -79,7 +79,7 @@ export const sequenceMutants: readonly Mutant[] = [
   },
   {
     name: 'a lease is ignored',
-    edits: [{ file: 'node/build/src/master/node-leases.js', from: 'silentMs >= leaseMs', to: 'true' }],
+    edits: [{ file: 'node/src/master/node-leases.ts', from: 'silentMs >= leaseMs', to: 'true' }],
   },
   {
     name: 'an acknowledgement of the previous consumer is dropped',

@@ -4,10 +4,10 @@ import type { Mutant } from './mutant.ts';
 import { nodeMutants } from './node-mutants.ts';
 import { trial as protocolTrial } from './sequence-mutants.ts';
 
-const storage = 'raft-log/build/src/driver/storage';
-const scan = `${storage}/scan-segment.js`;
-const fileStorage = `${storage}/storage.js`;
-const groupWriter = `${storage}/group-writer.js`;
+const storage = 'raft-log/src/driver/storage';
+const scan = `${storage}/scan-segment.ts`;
+const fileStorage = `${storage}/storage.ts`;
+const groupWriter = `${storage}/group-writer.ts`;
 
 type Trial = NonNullable<Mutant['trial']>;
 
@@ -25,7 +25,7 @@ const compaction: Trial = {
   run: async (seed) => (await trials()).tryCompaction(seed),
 };
 
-/** Bugs that are inserted into the compiled code when it is loaded (`harness/load-mutant.ts`). */
+/** Bugs that are inserted into the sources when they are loaded (`harness/load-mutant.ts`). */
 export const sourceMutants: readonly Mutant[] = [
   ...nodeMutants,
   {
@@ -59,7 +59,7 @@ export const sourceMutants: readonly Mutant[] = [
     trial: damage,
     edits: [
       {
-        file: `${storage}/record.js`,
+        file: `${storage}/record.ts`,
         from: 'return crc32(bytes.subarray(from, to)) === checksumOfRegister(register);',
         to: 'return true;',
       },
@@ -69,7 +69,7 @@ export const sourceMutants: readonly Mutant[] = [
     name: 'the unsynced end of the journal is not written again',
     trial: failingSync,
     edits: [
-      { file: `${storage}/recover-journal.js`, from: 'if (unsynced.length > 0)', to: 'if (unsynced.length < 0)' },
+      { file: `${storage}/recover-journal.ts`, from: 'if (unsynced.length > 0)', to: 'if (unsynced.length < 0)' },
     ],
   },
   {
@@ -82,9 +82,9 @@ export const sourceMutants: readonly Mutant[] = [
         to: 'await this.#journal.sync().catch(() => {});',
       },
       {
-        file: `${storage}/journal.js`,
-        from: 'file.writeSynced(pieces, end)',
-        to: 'file.writeSynced(pieces, end).catch(() => {})',
+        file: `${storage}/journal.ts`,
+        from: 'file.writeSynced!(pieces, end)',
+        to: 'file.writeSynced!(pieces, end).catch(() => {})',
       },
     ],
   },
@@ -112,13 +112,13 @@ export const sourceMutants: readonly Mutant[] = [
   {
     name: 'a snapshot is stored before the journal is synced',
     trial: crash,
-    edits: [{ file: fileStorage, from: 'await this.#journal.sync();\n        assert(', to: 'assert(' }],
+    edits: [{ file: fileStorage, from: 'await this.#journal.sync();\n    assert(', to: 'assert(' }],
   },
   {
     name: 'a committed entry is applied twice',
     edits: [
       {
-        file: 'raft-log/build/src/driver/loop/applier.js',
+        file: 'raft-log/src/driver/loop/applier.ts',
         from: 'const from = context.appliedIndex + 1;',
         to: 'const from = context.appliedIndex % 50 === 49 ? context.appliedIndex : context.appliedIndex + 1;',
       },
@@ -129,7 +129,7 @@ export const sourceMutants: readonly Mutant[] = [
     mutation: () => ({ faults: ['crashAll', 'slowDisk'] }),
     edits: [
       {
-        file: 'raft-log/build/src/driver/cluster/pending-reads.js',
+        file: 'raft-log/src/driver/cluster/pending-reads.ts',
         from: 'read.index = index;',
         to: 'read.index = 0;',
       },
@@ -140,9 +140,9 @@ export const sourceMutants: readonly Mutant[] = [
     trial: damage,
     edits: [
       {
-        file: `${storage}/open-storage.js`,
-        from: "if (hardState.state.standing === 'voter')\n            await",
-        to: "if (hardState.state.standing === 'none')\n            await",
+        file: `${storage}/open-storage.ts`,
+        from: "if (hardState.state.standing === 'voter') await",
+        to: "if (hardState.state.standing === 'none') await",
       },
     ],
   },
@@ -151,7 +151,7 @@ export const sourceMutants: readonly Mutant[] = [
     trial: damage,
     edits: [
       {
-        file: `${storage}/records/stored-record-reader.js`,
+        file: `${storage}/records/stored-record-reader.ts`,
         from: "this.#damagedInLog.get(position) ?? this.#fileIndex.damageOf(position) ?? 'missing'",
         to: "'missing'",
       },
@@ -162,12 +162,12 @@ export const sourceMutants: readonly Mutant[] = [
     trial: damage,
     edits: [
       {
-        file: `${storage}/record.js`,
+        file: `${storage}/record.ts`,
         from: 'return crc32(bytes.subarray(offset + 8, offset + length), length) === readU32(bytes, offset + 4);',
         to: 'return true;',
       },
       {
-        file: `${storage}/record.js`,
+        file: `${storage}/record.ts`,
         from: 'return crc32(bytes.subarray(from, to)) === checksumOfRegister(register);',
         to: 'return true;',
       },
@@ -178,7 +178,7 @@ export const sourceMutants: readonly Mutant[] = [
     trial: compaction,
     edits: [
       {
-        file: 'raft-log/build/src/driver/compaction/compaction.js',
+        file: 'raft-log/src/driver/compaction/compaction.ts',
         from: 'return position > index || live.has(position);',
         to: 'return position > index || live.has(position + 1);',
       },
@@ -189,7 +189,7 @@ export const sourceMutants: readonly Mutant[] = [
     trial: compaction,
     edits: [
       {
-        file: 'raft-log/build/src/driver/live-set.js',
+        file: 'raft-log/src/driver/live-set.ts',
         from: 'return this.#share();',
         to: 'return this;',
       },
@@ -200,8 +200,8 @@ export const sourceMutants: readonly Mutant[] = [
     trial: compaction,
     edits: [
       {
-        file: `${storage}/records/store-writer.js`,
-        from: 'await this.flush();\n        await this.#file.sync();',
+        file: `${storage}/records/store-writer.ts`,
+        from: 'await this.flush();\n    await this.#file.sync();',
         to: 'await this.flush();',
       },
     ],
@@ -211,9 +211,9 @@ export const sourceMutants: readonly Mutant[] = [
     isSteady: true,
     edits: [
       {
-        file: 'raft-log/build/src/driver/snapshots/snapshot-taker.js',
-        from: 'takeIfDue() {',
-        to: 'takeIfDue() { if (this.#raft.persistedIndex < this.#context.appliedIndex) return;',
+        file: 'raft-log/src/driver/snapshots/snapshot-taker.ts',
+        from: 'takeIfDue(): void {',
+        to: 'takeIfDue(): void { if (this.#raft.persistedIndex < this.#context.appliedIndex) return;',
       },
     ],
   },
@@ -221,7 +221,7 @@ export const sourceMutants: readonly Mutant[] = [
     name: 'a snapshot lacks a live record',
     edits: [
       {
-        file: 'core/build/src/snapshot/write.js',
+        file: 'core/src/snapshot/write.ts',
         from: 'if (size === removedSlot)',
         to: 'if (size === removedSlot || positions[at] % 5 === 0)',
       },
@@ -230,6 +230,6 @@ export const sourceMutants: readonly Mutant[] = [
   {
     name: 'a snapshot changes after its start',
     trial: protocolTrial,
-    edits: [{ file: 'core/build/src/state/messages/message-store.js', from: 'this.#epochs.snapshot++;', to: '' }],
+    edits: [{ file: 'core/src/state/messages/message-store.ts', from: 'this.#epochs.snapshot++;', to: '' }],
   },
 ];

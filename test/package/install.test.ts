@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,22 +20,15 @@ import { printed } from '../harness/manual.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
-import { findNode, freshEnvironment, npm, root, runCommand, testedTarball } from './run-command.ts';
+import { freshEnvironment, npm, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
 
 const gitUrl = `git+${pathToFileURL(root).href}`;
-/** An installation from git builds the package. */
-const costlySource = isShortRun ? 'tarball' : 'git';
-const combinations = [
-  { node: '20', manager: 'npm', source: 'tarball' },
-  { node: '22', manager: 'pnpm', source: 'tarball' },
-  { node: '24', manager: 'npm', source: costlySource },
-  { node: '26', manager: 'pnpm', source: costlySource },
-] as const;
-
-const [, imageNode] = /^FROM node:(\d+)\S*$/m.exec(readFileSync(join(root, 'deploy/container/Dockerfile'), 'utf8'))!;
+/** An installation from git builds the package, which takes too long for a short run. */
+const sources = isShortRun ? ['tarball'] : ['tarball', 'git'];
+const combinations = sources.flatMap((source) => (['npm', 'pnpm'] as const).map((manager) => ({ manager, source })));
 
 const program = `
   import { createBroker } from 'lockstep';
@@ -47,6 +40,8 @@ const program = `
   console.log(broker.url, JSON.stringify(await broker.queues()));
   await broker.close();
 `;
+
+const asOldNode = "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '26.3.0' })";
 
 function argumentsForGit(manager: 'npm' | 'pnpm'): readonly string[] {
   const command =
@@ -63,7 +58,7 @@ function temporaryFolder(t: Test): string {
 }
 
 /** Starts `lockstep cluster`, and returns the console's page of the first node. */
-async function readConsoleOfCluster(cwd: string, node: string): Promise<string> {
+async function readConsoleOfCluster(cwd: string): Promise<string> {
   const basePort = await freeBasePort(1);
   const args = [
     '-u',
@@ -75,7 +70,7 @@ async function readConsoleOfCluster(cwd: string, node: string): Promise<string> 
     '--base-port',
     `${basePort}`,
   ];
-  const cluster = spawn('env', args, { cwd, env: freshEnvironment(node), stdio: ['ignore', 'pipe', 'inherit'] });
+  const cluster = spawn('env', args, { cwd, env: freshEnvironment(), stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(cluster, 'exit');
   try {
     for await (const line of createInterface({ input: cluster.stdout })) {
@@ -90,12 +85,11 @@ async function readConsoleOfCluster(cwd: string, node: string): Promise<string> 
 }
 
 /** Kills the master of three installed nodes while a client at a slave sends and receives. */
-async function failOver(t: Test, folder: string, node: string): Promise<void> {
+async function failOver(t: Test, folder: string): Promise<void> {
   const build = join(folder, 'node_modules/lockstep/packages/broker/bin/lockstep.js');
-  const cluster = await ProcessCluster.start({ launch: { build, node, nodeOptions: [] } });
+  const cluster = await ProcessCluster.start({ launch: { build } });
   t.teardown(() => cluster.stop(!t.passing()));
   const master = await cluster.settled();
-  t.equal(realpathSync(`/proc/${master.process!.pid}/exe`), realpathSync(node));
   const client = await RawClient.connected(cluster.nodes.find((one) => one !== master)!.stompPort);
   t.teardown(() => client.drop());
   const bodies = Array.from({ length: 200 }, (_, i) => `${i}`);
@@ -110,35 +104,32 @@ async function failOver(t: Test, folder: string, node: string): Promise<void> {
 }
 
 t.test('the package can be installed and used outside the repository', async (t) => {
-  t.ok(
-    combinations.some(({ node }) => node === imageNode),
-    'one version is that of the image',
-  );
   const tarball = await testedTarball(temporaryFolder(t));
-  for (const { node: major, manager, source } of combinations) {
-    await t.test(`the package works with Node.js ${major}, installed by ${manager} from ${source}`, async (t) => {
+  for (const { manager, source } of combinations) {
+    await t.test(`the package works when it is installed by ${manager} from ${source}`, async (t) => {
       const folder = temporaryFolder(t);
-      const node = findNode(major);
-      const from = { cwd: folder, node };
+      const from = { cwd: folder };
       writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }');
-      // npm 12 is the first that refuses git by default. It does not run on Node.js 20.
-      const installer = manager === 'npm' && source === 'tarball' ? npm : ['npx', '--yes', `${manager}@12`];
+      const installer = manager === 'npm' ? npm : ['npx', '--yes', 'pnpm@12'];
       const args = source === 'git' ? argumentsForGit(manager) : [manager === 'npm' ? 'install' : 'add', tarball];
       await runCommand([...installer, ...args], from);
-      t.match(await runCommand(['node', '--version'], from), `v${major}.`);
       t.match(await runCommand(['node_modules/.bin/lockstep', '--version'], from), /^\d+\.\d+\.\d+\n$/);
       writeFileSync(join(folder, 'program.js'), program);
       t.match(
         await runCommand(['node', 'program.js'], from),
         /^tcp:\/\/127\.0\.0\.1:\d+ \[\{"name":"\/queue\/orders","messages":1,/,
       );
-      t.match(await readConsoleOfCluster(folder, node), '<script type="module"');
+      t.match(await readConsoleOfCluster(folder), '<script type="module"');
       t.notMatch(
         readFileSync(join(folder, '.lockstep/cluster/a.log'), 'utf8'),
         /^[^{\n]/m,
         'the node prints only JSON',
       );
-      if (major === imageNode) await t.test('three nodes', (t) => failOver(t, folder, node));
+      await t.rejects(
+        runCommand(['node', '--import', asOldNode, 'program.js'], from),
+        /Error: lockstep: this is Node.js 26.3.0: install Node.js 26.4 or newer/,
+      );
+      if (manager === 'pnpm') await t.test('three nodes', (t) => failOver(t, folder));
     });
   }
 });

@@ -11,12 +11,10 @@ import { until } from '../harness/until.ts';
 import { startJava } from '../jms/java.ts';
 import { JmsClient, nextText } from '../jms/jms-client.ts';
 import { failoverUriOf, openWireUriOf, startJmsCluster } from '../jms/jms-cluster.ts';
-import { findNode, npm, root, runCommand, testedTarball } from './run-command.ts';
+import { npm, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
-
-const node = findNode('24');
 
 for (const source of ['tarball', 'git']) {
   t.test(`installed from ${source}`, async (t) => {
@@ -24,10 +22,10 @@ for (const source of ['tarball', 'git']) {
     t.teardown(() => rmSync(folder, { recursive: true, force: true }));
     writeFileSync(join(folder, 'package.json'), '{ "private": true }');
     const address = source === 'git' ? `git+${pathToFileURL(root).href}` : await testedTarball(folder);
-    await runCommand([...npm, 'install', '--allow-git=root', address], { cwd: folder, node });
+    await runCommand([...npm, 'install', '--allow-git=root', address], { cwd: folder });
 
     const build = join(folder, 'node_modules/lockstep/packages/broker/bin/lockstep.js');
-    const cluster = await startJmsCluster({ nodes: 3, launch: { build, node, nodeOptions: [] } });
+    const cluster = await startJmsCluster({ nodes: 3, launch: { build } });
     t.teardown(async () => cluster.stop(!t.passing()));
     const master = await cluster.settled();
     const slaves = cluster.nodes.filter((one) => one !== master);

@@ -45,7 +45,6 @@ t.test('a release checks that npm trusts it, and publishes without a stored toke
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const cwd = t.testdir({ package: { 'package.json': JSON.stringify({ name, version }) } });
   await runCommand(['tar', 'czf', 'package.tgz', 'package'], { cwd });
-  // Node.js 20 comes with an older npm than the workflow has.
   const npm = await findNpm(cwd);
   const env = {
     PATH: `${dirname(npm)}:${process.env['PATH']}`,

@@ -1,15 +1,14 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { releasedCommits } from '../harness/released-build.ts';
+import { releasedCommits, releasesFolder } from '../harness/released-build.ts';
 import type { ReleasedVersion } from '../harness/released-build.ts';
 
-export const root: string = join(import.meta.dirname, '../../..');
+export const root: string = join(import.meta.dirname, '../..');
 
-/** This npm runs on all supported versions of Node.js. */
-const npmPackage = 'npm@11';
+const npmPackage = 'npm@12';
 /** The command for npm, whichever npm the machine has. */
 export const npm: readonly string[] = ['npx', '--yes', npmPackage];
 
@@ -17,12 +16,12 @@ export const npm: readonly string[] = ['npx', '--yes', npmPackage];
 const ofThisRun =
   /^(?:npm_(?:lifecycle|package|command|execpath|node_execpath|config_user_agent)|INIT_CWD|LOCKSTEP_|TAP)/;
 
-/** Returns the environment of a new terminal in which `node` is the program at that path. */
-export function freshEnvironment(node: string = process.execPath): Record<string, string> {
+/** Returns the environment of a new terminal in which `node` is the program that runs this test. */
+export function freshEnvironment(): Record<string, string> {
   const inherited = Object.entries(process.env).filter(([name]) => !ofThisRun.test(name));
   return {
     ...Object.fromEntries(inherited),
-    PATH: `${dirname(node)}:${process.env['PATH']}`,
+    PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
     CI: 'true',
     NO_COLOR: '1',
     // npm would wait for answers of the registry that no test needs.
@@ -33,28 +32,19 @@ export function freshEnvironment(node: string = process.execPath): Record<string
 
 export interface CommandOptions {
   readonly cwd: string;
-  /** Path of the Node.js that runs it. */
-  readonly node?: string;
 }
 
 /** Returns the standard output of a command. Rejects with all its output when it fails. */
-export async function runCommand(command: readonly string[], { cwd, node }: CommandOptions): Promise<string> {
+export async function runCommand(command: readonly string[], { cwd }: CommandOptions): Promise<string> {
   // tap adds its own loader to NODE_OPTIONS when a test starts a program.
   const args = ['-u', 'NODE_OPTIONS', ...command];
   try {
-    const { stdout } = await promisify(execFile)('env', args, { cwd, env: freshEnvironment(node), maxBuffer: 2 ** 26 });
+    const { stdout } = await promisify(execFile)('env', args, { cwd, env: freshEnvironment(), maxBuffer: 2 ** 26 });
     return stdout;
   } catch (error) {
     const { stdout, stderr } = error as { readonly stdout: string; readonly stderr: string };
     throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`, { cause: error });
   }
-}
-
-/** Returns the path of a Node.js with that major version. */
-export function findNode(major: string): string {
-  if (process.versions.node.startsWith(`${major}.`)) return process.execPath;
-  const command = ['-u', 'NODE_OPTIONS', 'npx', '--yes', `node@${major}`, '-p', 'process.execPath'];
-  return execFileSync('env', command, { encoding: 'utf8', env: freshEnvironment() }).trim();
 }
 
 /** Returns the path of the program that `npm` runs, for a test that needs it in its `PATH`. */
@@ -77,10 +67,10 @@ export async function testedTarball(directory: string): Promise<string> {
 /** Returns the tarball of a released version. It is packed from the repository's history, unless an earlier run has done so. */
 export async function packReleased(version: ReleasedVersion): Promise<string> {
   const commit = releasedCommits[version];
-  const tarball = join(root, 'node_modules/.cache/lockstep-released', `${commit}.tgz`);
+  const tarball = join(releasesFolder, `${commit}.tgz`);
   if (existsSync(tarball)) return tarball;
-  for (const folder of [dirname(tarball), join(root, '.tap')]) mkdirSync(folder, { recursive: true });
-  const clone = mkdtempSync(join(root, '.tap/packed-'));
+  mkdirSync(releasesFolder, { recursive: true });
+  const clone = mkdtempSync(join(releasesFolder, 'packed-'));
   try {
     await runCommand(['git', 'archive', `--output=${clone}/source.tar`, commit], { cwd: root });
     await runCommand(['tar', '-xf', 'source.tar'], { cwd: clone });

@@ -1,6 +1,6 @@
 /**
  * One team's year: it sets up the broker of the production guide, and then follows the pages of docs/operate under load.
- * `node year.test.js standby purge` runs only these chapters.
+ * `node year.test.ts standby purge` runs only these chapters.
  */
 import { join } from 'node:path';
 

@@ -1,7 +1,7 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { findNode, runCommand } from '../package/run-command.ts';
+import { runCommand } from '../package/run-command.ts';
 
 /** The release of Debian on which `node:26-slim` is built. */
 const debianRelease = 'bookworm';
@@ -35,8 +35,8 @@ export class ImageStore {
     );
     await this.#run('chroot', system, 'apt-get', 'clean');
     await this.#run('chroot', system, '/usr/sbin/useradd', '--uid=1000', '--user-group', '--create-home', 'node');
-    cpSync(findNode(major), join(system, 'usr/local/bin/node'));
-    await this.#run('npm', 'install', '--global', `--prefix=${system}/usr/local`, '--no-audit', '--no-fund', 'npm@11');
+    cpSync(process.execPath, join(system, 'usr/local/bin/node'));
+    await this.#run('npm', 'install', '--global', `--prefix=${system}/usr/local`, '--no-audit', '--no-fund', 'npm@12');
 
     // The build must reach the registry in the same way as this machine does.
     const registry = await this.#run('npm', 'config', 'get', 'registry');

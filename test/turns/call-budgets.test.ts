@@ -20,8 +20,10 @@ const budgets = {
 type Calls = typeof budgets;
 
 async function countCalls(edits: readonly SourceEdit[]): Promise<Calls> {
-  const worker = fileURLToPath(new URL('call-worker.js', import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [...nodeOptionsFor(edits), worker]);
+  const worker = fileURLToPath(new URL('call-worker.ts', import.meta.url));
+  // V8 does not count the calls of functions from the compile cache.
+  const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
+  const { stdout } = await promisify(execFile)(process.execPath, [...nodeOptionsFor(edits), worker], { env });
   return JSON.parse(stdout) as Calls;
 }
 
@@ -33,9 +35,7 @@ t.test('small events run few functions', async (t) => {
 });
 
 t.test('the budgets detect parts that run in each turn without work', async (t) => {
-  const calls = await countCalls([
-    { file: 'kernel/build/src/turn-list.js', from: 'if (!task.hasWork)', to: 'if (false)' },
-  ]);
+  const calls = await countCalls([{ file: 'kernel/src/turn-list.ts', from: 'if (!task.hasWork)', to: 'if (false)' }]);
   for (const event of events.filter((one) => one.includes('empty turn')))
     t.ok(calls[event] > budgets[event], `${event}: ${calls[event]} calls`);
 });

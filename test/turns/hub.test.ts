@@ -8,7 +8,7 @@ import t from 'tap';
 import type { HubWork } from './hub-worker.ts';
 
 async function countWork(branches: number): Promise<HubWork> {
-  const worker = fileURLToPath(new URL('hub-worker.js', import.meta.url));
+  const worker = fileURLToPath(new URL('hub-worker.ts', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [worker, String(branches)]);
   return JSON.parse(stdout) as HubWork;
 }

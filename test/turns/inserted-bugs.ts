@@ -6,15 +6,15 @@ interface Fault extends SourceEdit {
   readonly shownBy: readonly string[];
 }
 
-const edge = 'core/build/src/edge';
-const dispatch = 'core/build/src/master/dispatch';
-const connection = 'stomp-server/build/src/connection';
+const edge = 'core/src/edge';
+const dispatch = 'core/src/master/dispatch';
+const connection = 'stomp-server/src/connection';
 
 /** Each of these bugs shows in events of its own, so they can share a run. */
 export const faults: readonly Fault[] = [
   {
     name: 'all consumers of a pattern are added and ended in one turn',
-    file: `${edge}/queues/multi-queue-subscriptions.js`,
+    file: `${edge}/queues/multi-queue-subscriptions.ts`,
     from: 'turnBudget.spend(step.value);',
     to: '',
     shownBy: [
@@ -26,51 +26,51 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'a browser searches all queues in one turn',
-    file: `${edge}/queues/local-copy-subscription.js`,
+    file: `${edge}/queues/local-copy-subscription.ts`,
     from: 'share.spend(message / deliveryCost);',
     to: '',
     shownBy: ['a browser matches all queues'],
   },
   {
     name: 'a list is read in one turn',
-    file: 'kernel/build/src/turn-budget.js',
+    file: 'kernel/src/turn-budget.ts',
     from: 'budget.spend(step.value);',
     to: '',
     shownBy: ['all subscriptions are listed'],
   },
   {
     name: 'each page reads the whole list',
-    file: 'node/build/src/admin/paging.js',
+    file: 'node/src/admin/paging.ts',
     from: 'if (query.readsAll !== true)',
     to: 'if (true)',
     shownBy: ['all queues are listed'],
   },
   {
     name: 'the first frame of every client is processed at once',
-    file: `${connection}/frame-queue.js`,
+    file: `${connection}/frame-queue.ts`,
     from: 'if (clients.isSpent)',
     to: 'if (false)',
     shownBy: ['all clients send CONNECT', 'all clients subscribe'],
   },
   {
     name: 'frames wait behind connections that end',
-    file: 'kernel/build/src/input-scheduler.js',
+    file: 'kernel/src/input-scheduler.ts',
     from: 'new TurnQueue(clock, 64)',
     to: 'this.frames',
     shownBy: ['a client sends while all others leave'],
   },
   {
     name: 'a backup reads all records in one turn',
-    file: 'node/build/src/admin/backup-service.js',
-    from: 'await sleep(clock, 0);\n        const found',
+    file: 'node/src/admin/backup-service.ts',
+    from: 'await sleep(clock, 0);\n    const found',
     to: 'const found',
     shownBy: ['a backup is made'],
   },
   {
     name: 'a transaction copies all unacknowledged messages',
-    file: `${edge}/queues/settlement-batch.js`,
-    from: 'takeForTransaction(consumer, requested, positions) {',
-    to: 'takeForTransaction(consumer, requested, positions) { [...consumer.ledger.keys()].slice();',
+    file: `${edge}/queues/settlement-batch.ts`,
+    from: '): PendingSettlements | null {\n    const action',
+    to: ') { [...consumer.ledger.keys()].slice(); const action',
     shownBy: ['a transaction acknowledges one of all messages'],
   },
 ];
@@ -82,21 +82,21 @@ export const faults: readonly Fault[] = [
 export const delayFaults: readonly Fault[] = [
   {
     name: 'every delayed message has an entry',
-    file: `${dispatch}/delayed-messages.js`,
+    file: `${dispatch}/delayed-messages.ts`,
     from: 'share: 1 / 32',
     to: 'share: 1',
     shownBy: [],
   },
   {
     name: 'all delayed messages are passed in one turn',
-    file: `${dispatch}/message-picker.js`,
+    file: `${dispatch}/message-picker.ts`,
     from: '!this.#ports.isDeliverable(found))',
     to: '!this.#ports.isDeliverable(found)) return cursorDecision.pass; if (false)',
     shownBy: ['a consumer finds only delayed messages'],
   },
   {
     name: 'all delayed messages become due in one turn',
-    file: `${dispatch}/delayed-messages.js`,
+    file: `${dispatch}/delayed-messages.ts`,
     from: 'entriesPerTurn = 2500',
     to: 'entriesPerTurn = Infinity',
     shownBy: ['all delayed messages become due'],
@@ -109,21 +109,21 @@ const idle = ['subscriptions, rooms and queues lie idle'];
 export const scans: readonly Fault[] = [
   {
     name: 'each pass of the master examines all queues',
-    file: 'core/build/src/master/queues/queue-passes.js',
+    file: 'core/src/master/queues/queue-passes.ts',
     from: 'const all = this.#follower === null ?',
     to: 'const all = true ?',
     shownBy: idle,
   },
   {
     name: 'history and alarms read all queues',
-    file: 'core/build/src/status-reader.js',
+    file: 'core/src/status-reader.ts',
     from: 'isFirst = false;',
     to: '',
     shownBy: idle,
   },
   {
     name: 'a pattern is compared with all names',
-    file: 'core/build/src/model/destinations/name-map.js',
+    file: 'core/src/model/destinations/name-map.ts',
     from: 'if (keys.length === 0)',
     to: 'if (true)',
     shownBy: ['a reader subscribes to one of all rooms', 'a pattern matches one of all queues'],

@@ -31,7 +31,7 @@ const budgets: Readonly<Record<string, Partial<Work>>> = {
 const allGroups = ['queues', 'clients', 'messages'];
 
 async function measure(groups: readonly string[], edits: readonly SourceEdit[]): Promise<Record<string, Work>> {
-  const worker = fileURLToPath(new URL('turn-worker.js', import.meta.url));
+  const worker = fileURLToPath(new URL('turn-worker.ts', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [...nodeOptionsFor(edits), worker, ...groups]);
   return JSON.parse(stdout) as Record<string, Work>;
 }

@@ -30,7 +30,7 @@ export const loadQueue = '/queue/load';
 export const smallFiles = 'journal: { segmentBytes: 512KiB }';
 
 export function archiveOf({ name }: KilledCluster): string {
-  return fileURLToPath(new URL(`../../upgrade/data/${name}.tgz`, import.meta.url));
+  return fileURLToPath(new URL(`data/${name}.tgz`, import.meta.url));
 }
 
 export function witnessFlags({ hasWitness }: KilledCluster, id: string): readonly string[] {

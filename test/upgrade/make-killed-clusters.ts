@@ -1,5 +1,5 @@
 /**
- * Writes the archives of `killedClusters` that are missing: `node test/build/upgrade/make-killed-clusters.js`.
+ * Writes the archives of `killedClusters` that are missing: `node test/upgrade/make-killed-clusters.ts`.
  *
  * It needs the right to listen at the ports 2 to 4. The logs keep the members' addresses, and nodes that open the data
  * later must meet nobody there.

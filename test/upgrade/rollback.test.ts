@@ -129,7 +129,7 @@ class Machines {
 /** Follows the page's numbered steps in order, each on the machines that it names. */
 async function rollBack(machines: Machines, old: string, standby: readonly ProcessNode[] = []): Promise<void> {
   const { cluster } = machines;
-  const page = readFileSync(new URL('../../../docs/operate/upgrades.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/operate/upgrades.md', import.meta.url), 'utf8');
   const section = page.slice(page.indexOf('## Roll back'), page.indexOf('## Feature levels'));
   const steps = section.match(/^\d+\. .*/gm)!;
   const blocks = new Guide('docs/operate/upgrades.md', 'Roll back').rest;

@@ -8,7 +8,7 @@ import { adminServer } from '../src/admin-server.ts';
 import { DurationCounts } from '@lockstep/node';
 import { FakeNode } from './fake-node.ts';
 
-const read = (path: string): string => readFileSync(new URL(`../../../../deploy/${path}`, import.meta.url), 'utf8');
+const read = (path: string): string => readFileSync(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
 
 interface Rules {
   readonly groups: readonly { readonly rules: readonly { readonly alert: string; readonly expr: string }[] }[];

@@ -1,49 +1,62 @@
 // @ts-check
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+
+const root = join(import.meta.dirname, '../../..');
 
 /** The program in a few large files: `scripts/package/program.config.ts`. */
-export const bundleFolder = new URL('../../../build/program/', import.meta.url);
+export const bundleFolder = join(root, 'build/program');
 
-/** The program as single modules, in a clone of the repository. */
-const moduleFolder = new URL('../../cli/build/src/', import.meta.url);
+/** The published package has no sources. */
+const sourceFolder = join(root, 'packages/cli/src');
 
-/** Stands for the time of a file that does not exist. Installers of reproducible images date files 1970, which is 0. */
-const missingMs = -1;
-
-/** @param {URL} file */
-function modifiedMs(file) {
-  return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? missingMs;
-}
-
-/** What determines the bundle besides the compiled modules: its configuration, and the versions of the libraries in it. */
+/** What determines the bundle besides the sources: its configuration, and the versions of the libraries in it. */
 const bundleInputs = [
   'scripts/package/program.config.ts',
   'scripts/package/licenses.ts',
   'scripts/package/package-sources.ts',
   'pnpm-lock.yaml',
-].map((path) => new URL(`../../../${path}`, import.meta.url));
+];
 
-/** Returns when the newest module was compiled; `missingMs` in the published package, which has none. */
-function compiledMs() {
-  const packages = new URL('../../', import.meta.url);
-  // The compiler writes these files whenever it has compiled something.
-  const records = readdirSync(packages).flatMap((name) =>
-    ['src', 'src/node'].map((part) => new URL(`${name}/build/${part}/tsconfig.tsbuildinfo`, packages)),
-  );
-  return Math.max(...records.map(modifiedMs));
+/**
+ * Returns the time of the last change of a file, or of anything in a folder; 0 if it does not exist.
+ * @param {string} path relative to the repository
+ * @returns {number}
+ */
+export function changedMs(path) {
+  const found = statSync(join(root, path), { throwIfNoEntry: false });
+  if (found?.isDirectory() !== true) return found?.mtimeMs ?? 0;
+  const names = readdirSync(join(root, path)).filter((name) => name !== 'node_modules');
+  return Math.max(found.mtimeMs, ...names.map((name) => changedMs(join(path, name))));
 }
 
 /** Whether the bundle exists, and nothing that it is built from has changed since. */
 export function isBundleCurrent() {
-  const bundledMs = modifiedMs(new URL('main.js', bundleFolder));
-  return bundledMs !== missingMs && bundledMs >= Math.max(compiledMs(), ...bundleInputs.map(modifiedMs));
+  const bundle = statSync(join(bundleFolder, 'main.js'), { throwIfNoEntry: false });
+  if (bundle === undefined) return false;
+  const packages = readdirSync(join(root, 'packages')).filter((name) => name !== 'console');
+  const inputs = [...packages.map((name) => `packages/${name}/src`), ...bundleInputs];
+  return inputs.every((input) => changedMs(input) <= bundle.mtimeMs);
 }
 
-/** Returns the folder of `main.js` and `reload-signal.js`, or null if nothing has been compiled. */
+/**
+ * Returns the URLs of the program's two entries: those of the bundle, or those of the sources while the bundle is
+ * missing or outdated. Returns null in a clone whose dependencies are not installed.
+ */
 export function findProgram() {
-  /** @param {URL} folder */
-  const hasProgram = (folder) => modifiedMs(new URL('main.js', folder)) !== missingMs;
-  if (isBundleCurrent()) return bundleFolder;
-  if (hasProgram(moduleFolder)) return moduleFolder;
-  return hasProgram(bundleFolder) ? bundleFolder : null;
+  if (isBundleCurrent()) return entriesIn(bundleFolder, 'js');
+  if (existsSync(join(sourceFolder, '../node_modules'))) return entriesIn(sourceFolder, 'ts');
+  return existsSync(bundleFolder) ? entriesIn(bundleFolder, 'js') : null;
+}
+
+/**
+ * @param {string} folder
+ * @param {string} extension
+ */
+function entriesIn(folder, extension) {
+  return {
+    main: pathToFileURL(join(folder, `main.${extension}`)).href,
+    reloadSignal: pathToFileURL(join(folder, `reload-signal.${extension}`)).href,
+  };
 }

@@ -10,7 +10,7 @@ import t from 'tap';
 import { closedPort } from './closed-port.ts';
 import { directoryForNodes, Program } from './program.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 // Loading blocks a node, and an upgrade may have replaced its files.
 t.test('a node that is ready loads no further code', async (t) => {

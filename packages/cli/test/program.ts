@@ -12,8 +12,8 @@ export interface Ended {
   readonly stderr: string;
 }
 
-export const REAL: string = fileURLToPath(new URL('../../../broker/bin/lockstep.js', import.meta.url));
-const FAKE = fileURLToPath(new URL('fake-program.js', import.meta.url));
+export const REAL: string = fileURLToPath(new URL('../../broker/bin/lockstep.js', import.meta.url));
+const FAKE = fileURLToPath(new URL('fake-program.ts', import.meta.url));
 
 /** Removes the settings of this shell, which must not affect the program. */
 function cleanEnvironment(more: Readonly<Record<string, string>>): NodeJS.ProcessEnv {

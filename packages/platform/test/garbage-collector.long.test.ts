@@ -90,7 +90,7 @@ t.test('a minor collection that is requested for the next turn frees young buffe
 
 t.test('a process survives collections that free nothing just below the last step of pressure', async (t) => {
   const program = `
-    import { GarbageCollector } from '${new URL('../src/garbage-collector.js', import.meta.url).href}';
+    import { GarbageCollector } from '${new URL('../src/garbage-collector.ts', import.meta.url).href}';
     const collector = new GarbageCollector(8);
     const kept = [];
     do {

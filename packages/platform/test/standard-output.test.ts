@@ -19,7 +19,7 @@ t.test('two writers of one file do not disturb each other', async (t) => {
 t.test('a signal ends the writer, which leaves no file', async (t) => {
   const folder = t.testdir();
   const script = `
-    const { writeOutputFile } = await import('${new URL('../src/program/standard-output.js', import.meta.url).href}');
+    const { writeOutputFile } = await import('${new URL('../src/program/standard-output.ts', import.meta.url).href}');
     await writeOutputFile('file', async (write) => {
       process.kill(process.pid, 'SIGTERM');
       for (;;) await write('x');

@@ -74,7 +74,7 @@ t.test('every combination keeps the rules', (t) => {
   t.end();
 });
 
-const manual = readFileSync(new URL('../../../../docs/internals/admission.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../../docs/internals/admission.md', import.meta.url), 'utf8');
 
 /** Returns the cells of the first table after the heading, without its head. */
 function readTable(heading: string): string[][] {

@@ -21,7 +21,7 @@ export interface JmsSystem extends Measured, Stoppable {
 }
 
 const run = promisify(execFile);
-const project = join(import.meta.dirname, '../../../bench/jms');
+const project = import.meta.dirname;
 const libraries = join(project, 'target/dependency');
 const artemisProgram = join(libraries, 'apache-artemis-2.40.0/bin/artemis');
 // The programs look up the name of their machine, and must ask no name server.

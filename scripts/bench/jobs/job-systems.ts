@@ -39,7 +39,7 @@ export interface JobSystem {
  */
 export function lockstepForJobs(build: LockstepBuild, nodes: number): readonly JobSystem[] {
   const { product, program } = build;
-  const library = new URL('../../client/build/src/index.js', pathToFileURL(program)).href;
+  const library = new URL('../../client/src/index.ts', pathToFileURL(program)).href;
   const { start } = lockstep(nodes, 'plain', build);
   const plain = [true, false].map((hasIds): JobSystem => ({
     product,
@@ -60,7 +60,7 @@ export function explainMissingJobPeers(): string | null {
 
 /** Returns the folder with the peers' clients. */
 export function installPeerClients(): string {
-  const usual = fileURLToPath(new URL('../../../../node_modules/.cache/lockstep-bench-clients', import.meta.url));
+  const usual = fileURLToPath(new URL('../../../node_modules/.cache/lockstep-bench-clients', import.meta.url));
   const folder = process.env['BENCH_CLIENTS'] ?? usual;
   if (Object.keys(peerClients).every((name) => existsSync(join(folder, 'node_modules', name)))) return folder;
   mkdirSync(folder, { recursive: true });

@@ -53,7 +53,7 @@ async function runOnce(
   const pids = nodes.map(({ process: server }) => server!.pid!);
   const warmUp = index === 0 ? warmUpSeconds.first : warmUpSeconds.later;
   const run: JobRun = { client, ports, pids, name: `jobs${index}`, warmUpSeconds: warmUp, seconds };
-  const child = forkLoad(new URL('jobs-worker.js', import.meta.url));
+  const child = forkLoad(new URL('jobs-worker.ts', import.meta.url));
   const answers: JobFigures[] = [];
   child.on('message', (figures: JobFigures) => answers.push(figures)).send(run);
   await once(child, 'close');

@@ -5,7 +5,7 @@ import { relayName } from '../results.ts';
 import { lockstepDialect } from '../scenario.ts';
 import type { System } from './system.ts';
 
-const program = fileURLToPath(new URL('../relay-worker.js', import.meta.url));
+const program = fileURLToPath(new URL('../relay-worker.ts', import.meta.url));
 
 /** Shows the upper limit of this machine. Supports one consumer, and no receipts of SENDs. */
 export async function startRelay(): Promise<System> {

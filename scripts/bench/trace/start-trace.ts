@@ -3,7 +3,7 @@ import { mkdtempSync } from 'node:fs';
 import { nowMs } from '../plan.ts';
 import { noteEvent, traceVariable } from './trace-file.ts';
 
-const recorder = new URL('recorder.js', import.meta.url).href;
+const recorder = new URL('recorder.ts', import.meta.url).href;
 
 /** Traces this process, and the nodes and loads that it starts from now on. Returns the folder of the files. */
 export async function startTrace(): Promise<string> {

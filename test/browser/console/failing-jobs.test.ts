@@ -16,7 +16,7 @@ import { send } from './sample-data.ts';
 t.setTimeout(0);
 
 const jobs = 2250;
-const deploy = join(import.meta.dirname, '../../../../deploy');
+const deploy = join(import.meta.dirname, '../../../deploy');
 // A change of master would end the count of failures, so the gate has a single node.
 const cluster = await ProcessCluster.start({
   nodes: isShortRun ? 1 : 3,

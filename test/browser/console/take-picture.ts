@@ -7,7 +7,7 @@ import { until } from '../../harness/until.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { sendSteadily, subscribe } from './steady-traffic.ts';
 
-const path = fileURLToPath(new URL('../../../../docs/reference/figures/console.png', import.meta.url));
+const path = fileURLToPath(new URL('../../../docs/reference/figures/console.png', import.meta.url));
 /** Messages in each burst, by queue. Nobody consumes the last one. */
 const bursts = { orders: 24, payments: 9, emails: 4, invoices: 2 };
 

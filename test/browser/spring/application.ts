@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { checkMavenBuild } from '../../harness/maven.ts';
 import type { Page } from '../chromium.ts';
 
-const folder = join(import.meta.dirname, '../../../../examples/spring');
+const folder = join(import.meta.dirname, '../../../examples/spring');
 const jar = join(folder, 'target/orders.jar');
 
 /** The running application of `examples/spring`. */

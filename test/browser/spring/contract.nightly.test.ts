@@ -15,7 +15,7 @@ playContract(t, [
     name: "Spring's relay",
     folder: 'spring',
     file: (role) => `src/main/resources/static/${role}.js`,
-    command: (file) => [process.execPath, join(import.meta.dirname, 'page-worker.js'), file],
+    command: (file) => [process.execPath, join(import.meta.dirname, 'page-worker.ts'), file],
     // One for the page, and the relay's own.
     connections: 2,
     longJob: "if (message.body === 'long') await new Promise((resolve) => setTimeout(resolve, 60_000));",

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { HistoryEvent } from '../../history/history.ts';
 import type { ClientContext } from './connection.ts';
 
-const sources = new URL('../../../chaos/clients/', import.meta.url);
+const sources = new URL('./', import.meta.url);
 
 /** Client libraries of other languages, by channel. `check` succeeds if Debian's package is installed. */
 const programs = {

@@ -7,7 +7,7 @@ import t from 'tap';
 
 import { loseUnsynced } from './power-loss.ts';
 
-const diskWorker = new URL('disk-worker.js', import.meta.url).href;
+const diskWorker = new URL('disk-worker.ts', import.meta.url).href;
 
 /** A program that writes a synced and an unsynced part, and then waits for SIGKILL. */
 const program = (data: string, bytes: number): string => `

@@ -18,7 +18,7 @@ import { access, adminLogin } from '../../harness/secured-setup.ts';
 import { Authority } from '../../harness/certificates.ts';
 
 const run = promisify(execFile);
-const relay = fileURLToPath(new URL('../../../chaos/sites/lossy-line.py', import.meta.url));
+const relay = fileURLToPath(new URL('lossy-line.py', import.meta.url));
 
 export interface DistantNode {
   readonly id: string;

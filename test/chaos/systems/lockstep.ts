@@ -61,7 +61,7 @@ export interface LockstepOptions {
 
 /** Debian's libfaketime; the system's loader replaces `$LIB`. */
 const fakeClock = '/usr/$LIB/faketime/libfaketime.so.1';
-const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
+const diskWorker = new URL('../nemeses/disk-worker.ts', import.meta.url).href;
 
 /** Three nodes, and one of another broker behind a link. */
 export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {

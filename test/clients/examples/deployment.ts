@@ -14,7 +14,7 @@ import type { Library, Role } from './libraries.ts';
 import { Program, socketsOf } from './program.ts';
 
 /** `TEST_EXAMPLES` names the folder `examples` of another checkout. */
-const examples = process.env['TEST_EXAMPLES'] ?? join(import.meta.dirname, '../../../../examples');
+const examples = process.env['TEST_EXAMPLES'] ?? join(import.meta.dirname, '../../../examples');
 
 /** The first level of a queue's name decides how the broker treats it. The programs may not use `operations`. */
 type QueueKind = 'orders' | 'operations' | 'rejecting' | 'waiting';

@@ -1,4 +1,4 @@
-/** `node node-tour.js LIBRARY NAME PORT…` runs the steps of `tour.ts` with one library, and prints a line for each. */
+/** `node node-tour.ts LIBRARY NAME PORT…` runs the steps of `tour.ts` with one library, and prints a line for each. */
 import { rxStomp } from './rx-stomp.ts';
 import { stompIt } from './stompit.ts';
 import { stompJs, tcpSockets, webSockets } from './stompjs.ts';

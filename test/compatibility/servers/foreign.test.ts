@@ -16,7 +16,7 @@ t.test('a server and its children end with the process that started it', async (
   await once(listener, 'listening');
   const program = connect((listener.address() as AddressInfo).port);
   const server = ['-c', '"$0" -e "$1" & "$0" -e "$1"; true', process.execPath, program];
-  const starter = `import { spawnServer } from ${JSON.stringify(new URL('foreign.js', import.meta.url).href)};
+  const starter = `import { spawnServer } from ${JSON.stringify(new URL('foreign.ts', import.meta.url).href)};
     await spawnServer('sh', ${JSON.stringify(server)}, {}, ${JSON.stringify(directory)});`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', starter], {
     stdio: ['ignore', 'ignore', 'inherit'],

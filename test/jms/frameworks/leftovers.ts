@@ -5,20 +5,15 @@ import { patientSettings } from '../../harness/patient-settings.ts';
 import { RawClient } from '../../harness/raw-client.ts';
 import { smallCaches, smallTail } from '../../harness/small-caches.ts';
 import { nodeOptionsFor } from '../../harness/source-edits.ts';
+import { smallRecords } from '../../harness/small-caches.ts';
 import { until, WaitTimeoutError } from '../../harness/until.ts';
 import { startJmsCluster } from '../jms-cluster.ts';
 import type { ProcessCluster, ProcessNode } from '../../harness/process-cluster.ts';
 import type { Census } from './census-worker.ts';
 
-/** A pool's connections make a consumer for each message, and would take hours to fill these records. */
-const smallRecords = [
-  { file: 'deliveries/delivered-ids.js', from: 'voidIdsMax = 10_000', to: 'voidIdsMax = 100' },
-  { file: 'deliveries/delivered-ids.js', from: 'unitsMax = 64 * 1024', to: 'unitsMax = 4096' },
-];
-
 /** Three nodes with small caches, which answer `censusOfAll`. */
 export async function startCountedCluster(): Promise<ProcessCluster> {
-  const worker = new URL('census-worker.js', import.meta.url).href;
+  const worker = new URL('census-worker.ts', import.meta.url).href;
   const nodeOptions = ['--import', worker, ...nodeOptionsFor([...smallCaches, ...smallTail(4096), ...smallRecords])];
   const journal = { segmentBytes: '256KiB', cacheBytes: '1MiB' };
   const config = JSON.stringify({ ...patientSettings, journal, duplicates: { ids: 5000 } });

@@ -8,7 +8,7 @@ import { Java } from '../java.ts';
 import { failoverUriOf, openWireUriOf } from '../jms-cluster.ts';
 import type { ProcessCluster, ProcessNode } from '../../harness/process-cluster.ts';
 
-const project = join(import.meta.dirname, '../../../jms/frameworks');
+const project = import.meta.dirname;
 
 /** See `Application.java`. */
 interface JavaApplication {

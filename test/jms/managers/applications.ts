@@ -8,7 +8,7 @@ import { delimiter, join } from 'node:path';
 import { checkMavenBuild } from '../../harness/maven.ts';
 import { commonJavaOptions } from '../java.ts';
 
-const project = join(import.meta.dirname, '../../../jms/managers');
+const project = import.meta.dirname;
 const [classes, libraries] = [join(project, 'target/classes'), join(project, 'target/dependency')];
 const classPath = `--class-path=${classes}${delimiter}${join(libraries, '*')}`;
 checkMavenBuild(project, 'target/classes/lockstep/managers/Orders.class', 'jms-managers');

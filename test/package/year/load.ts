@@ -27,7 +27,7 @@ export class Load {
     this.#team = team;
     this.#name = `load.${name}`;
     const node = ['env', '-u', 'NODE_OPTIONS', `NODE_EXTRA_CA_CERTS=${caFile}`, process.execPath];
-    const program = [join(import.meta.dirname, 'load-worker.js'), uriOf(allNodes), password, `/queue/${this.#name}`];
+    const program = [join(import.meta.dirname, 'load-worker.ts'), uriOf(allNodes), password, `/queue/${this.#name}`];
     this.#child = team.hosts.spawn(hostOf('office'), [...node, ...program]);
     createInterface({ input: this.#child.stdout }).on('line', (line) =>
       this.#history.add(JSON.parse(line) as HistoryEvent),

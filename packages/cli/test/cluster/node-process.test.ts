@@ -17,7 +17,7 @@ for (const what of ['run', 'pause'] as const) {
     const environment = { ...process.env };
     delete environment['NODE_OPTIONS'];
     const directory = t.testdir({});
-    const runner = spawn(process.execPath, [pathOf('runner-program.js'), join(directory, 'log'), what], {
+    const runner = spawn(process.execPath, [pathOf('runner-program.ts'), join(directory, 'log'), what], {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: environment,
     });
@@ -41,7 +41,7 @@ t.test('a node can be killed or stopped, and its output is appended to the log f
     const ends = new Promise<string>((resolve) => (ended = resolve));
     const node = await new Promise<NodeProcess>((resolve) => {
       const made: NodeProcess = new NodeProcess({
-        command: [process.execPath, pathOf('waiting-program.js')],
+        command: [process.execPath, pathOf('waiting-program.ts')],
         args: [],
         logFile,
         onLine: () => resolve(made),

@@ -34,7 +34,7 @@ t.test(
   { skip: !existsSync('/proc/self/stat') },
   async (t) => {
     t.equal(readParentPid(process.pid), process.ppid);
-    const watcher = fileURLToPath(new URL('watched-program.js', import.meta.url));
+    const watcher = fileURLToPath(new URL('watched-program.ts', import.meta.url));
     const shell = `'${process.execPath}' '${watcher}'; :`;
     const directory = t.testdir({
       'npx-cli.js': `require('node:child_process').spawn('sh', ['-c', ${JSON.stringify(shell)}], { stdio: 'inherit' });`,

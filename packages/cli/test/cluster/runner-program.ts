@@ -5,7 +5,7 @@ import { NodeProcess } from '../../src/cluster/node-process.ts';
 
 const [logFile = '', what = 'run'] = process.argv.slice(2);
 const node = new NodeProcess({
-  command: [process.execPath, fileURLToPath(new URL('waiting-program.js', import.meta.url))],
+  command: [process.execPath, fileURLToPath(new URL('waiting-program.ts', import.meta.url))],
   args: [],
   logFile,
   onLine(line) {

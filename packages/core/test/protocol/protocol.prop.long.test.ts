@@ -3,7 +3,7 @@ import { findViolation } from './trial.ts';
 
 /**
  * More seeds: `PROTOCOL_SEEDS=5000 node
- * build/test/protocol/protocol.prop.long.test.js`. One seed: `PROTOCOL_SEED=247` with `PROTOCOL_SEEDS=1`.
+ * test/protocol/protocol.prop.long.test.ts`. One seed: `PROTOCOL_SEED=247` with `PROTOCOL_SEEDS=1`.
  */
 const seeds = Number(process.env['PROTOCOL_SEEDS'] ?? 40);
 const first = Number(process.env['PROTOCOL_SEED'] ?? 0);

@@ -19,7 +19,7 @@ declare const BUNDLED_VERSION: string | undefined;
 
 /**
  * Returns the package that this file belongs to: the installed one, or the repository. It is found by its name, because
- * the compiled file is in another place in each of them. Returns null in the bundle of an application.
+ * this file is in another place in each of them. Returns null in the bundle of an application.
  */
 function findPackage(folder: string | undefined = import.meta.dirname): ProgramPackage | null {
   if (folder === undefined) return null;

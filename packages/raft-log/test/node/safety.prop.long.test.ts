@@ -4,7 +4,7 @@ import { SimCluster } from './sim-cluster.ts';
 
 const stepCount = 4000;
 
-/** For more seeds: `SAFETY_SEEDS=5000 node build/test/node/safety.prop.long.test.js`. */
+/** For more seeds: `SAFETY_SEEDS=5000 node test/node/safety.prop.long.test.ts`. */
 const seeds = Number(process.env['SAFETY_SEEDS'] ?? (isShortRun ? 15 : 60));
 
 /** How often rare events must have happened per seed, because runs without them would prove nothing. */

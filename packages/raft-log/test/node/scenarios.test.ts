@@ -5,7 +5,7 @@ import t from 'tap';
 import { Scenario } from './scenario.ts';
 
 /** The scenarios are next to the sources: `build/test/node` is three levels below the package. */
-const folder = fileURLToPath(new URL('../../../test/node/scenarios/', import.meta.url));
+const folder = fileURLToPath(new URL('scenarios/', import.meta.url));
 const update = process.env['UPDATE'] === '1';
 
 /** Runs the commands of a scenario. Returns its text with the actual output. */

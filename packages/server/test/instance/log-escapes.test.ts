@@ -9,7 +9,7 @@ const evil = '\u001B[2J\u009B2J\u202Egnp\nlevel: fine';
 const controlCharacter = /[^\P{Cc}\n]|\u202E/u;
 const escaped = '\\u{1b}[2J\\u{9b}2J\\u{202e}gnp\\u{a}level: fine';
 
-const output = new URL('../../src/instance/log-output.js', import.meta.url);
+const output = new URL('../../src/instance/log-output.ts', import.meta.url);
 const program = `
   const { logOutput } = await import('${output.href}');
   const { stream, flush } = await logOutput(process.argv[1] === 'pretty');

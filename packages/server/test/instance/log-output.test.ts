@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
 
-const output = new URL('../../src/instance/log-output.js', import.meta.url);
+const output = new URL('../../src/instance/log-output.ts', import.meta.url);
 
 /** Writes many times what a pipe holds, and exits. Another thread writes the first line, and all others wait for it. */
 const program = `

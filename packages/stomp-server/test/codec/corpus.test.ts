@@ -8,7 +8,7 @@ import { bytewise, octets, parse } from './support.ts';
 import type { StompVersion } from '../../src/codec/index.ts';
 import type { Outcome } from './support.ts';
 
-const folder = fileURLToPath(new URL('../../../test/codec/corpus/', import.meta.url));
+const folder = fileURLToPath(new URL('corpus/', import.meta.url));
 
 function print(outcome: Outcome): string {
   const lines = outcome.frames.map((frame) => JSON.stringify(frame));

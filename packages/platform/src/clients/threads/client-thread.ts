@@ -162,7 +162,7 @@ export class ClientThread {
 
 function startWorker(workerData: ThreadStart): Worker {
   const source = typeof BUNDLED_CLIENT_WORKER === 'string' ? BUNDLED_CLIENT_WORKER : null;
-  return new Worker(source ?? join(import.meta.dirname, 'client-worker.js'), {
+  return new Worker(source ?? join(import.meta.dirname, 'client-worker.ts'), {
     eval: source !== null,
     name: 'lockstep clients',
     workerData,
