@@ -12,7 +12,6 @@ import { mayMount, ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessClusterOptions, ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { frameBytes, ReceiptClient } from '../harness/receipt-client.ts';
-import { buildReleased } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 // The suite's runner limits the time of this file.
@@ -129,13 +128,9 @@ async function enlargeFirstDisk(t: Test, options: ProcessClusterOptions): Promis
   await backlog.checkRefusalAndDrain(t, a, 'enlarge the disks of nodes b and c');
 }
 
-/** With `afterKill`, the slave is killed while it makes room, and this function prepares its next start. */
-async function replaceBacklog(
-  t: Test,
-  options: ProcessClusterOptions,
-  afterKill?: (slave: ProcessNode) => void,
-): Promise<void> {
-  const backlog = await Backlog.start(t, options);
+/** `isKilled`: the slave is killed while it makes room. */
+async function replaceBacklog(t: Test, isKilled: boolean): Promise<void> {
+  const backlog = await Backlog.start(t);
   const { cluster } = backlog;
   const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   await backlog.makeMaster(a);
@@ -149,10 +144,9 @@ async function replaceBacklog(
   await backlog.drain(t, a);
   await fill();
   cluster.revive(c);
-  if (afterKill !== undefined) {
+  if (isKilled) {
     await cluster.logged(c, /deleting the records that the snapshot of entry \d+ no longer lists/);
     await cluster.kill(c);
-    afterKill(c);
     cluster.revive(c);
   }
   await caughtUp();
@@ -162,9 +156,8 @@ async function replaceBacklog(
 }
 
 /** The master and the slave b have four times the disk of the slave c, which restarts while it is full. */
-async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number, launchOfOthers = {}): Promise<void> {
-  const launch = (id: string) => (id === 'c' ? {} : launchOfOthers);
-  const backlog = await Backlog.start(t, { dataBytes: 4 * mebibytes * mebibyte, launch });
+async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number): Promise<void> {
+  const backlog = await Backlog.start(t, { dataBytes: 4 * mebibytes * mebibyte });
   const { cluster } = backlog;
   const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   await backlog.makeMaster(a);
@@ -214,7 +207,7 @@ if (mayMount()) {
 
   t.test('only the first of three full disks is enlarged', (t) => enlargeFirstDisk(t, {}));
 
-  t.test('a slave catches up with a backlog that has replaced its own', (t) => replaceBacklog(t, {}));
+  t.test('a slave catches up with a backlog that has replaced its own', (t) => replaceBacklog(t, false));
 } else {
   t.test('three nodes store and deliver a backlog', async (t) => {
     const backlog = await Backlog.start(t);
@@ -234,23 +227,5 @@ if (mayMount() && !isShortRun) {
     await backlog.checkRefusalAndDrain(t, a, 'enlarge the disks of nodes b and c');
   });
 
-  t.test('the slave is killed while it deletes the old backlog', (t) => replaceBacklog(t, {}, () => {}));
-
-  t.test('a paused slave returns to a master of version 0.10.0', async (t) => {
-    await overfillSmallDisk(t, 128, 0, { build: await buildReleased('0.10.0') });
-  });
-
-  t.test('a slave catches up with a master of version 0.10.0', async (t) => {
-    const build = await buildReleased('0.10.0');
-    await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) });
-  });
-
-  t.test('a slave that has begun to delete the old backlog goes back to version 0.10.0', async (t) => {
-    const build = await buildReleased('0.10.0');
-    await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) }, (slave) => {
-      slave.launch = { build };
-      // That version needs room for what is left of the old backlog, too.
-      resize(slave, 2 * diskMebibytes);
-    });
-  });
+  t.test('the slave is killed while it deletes the old backlog', (t) => replaceBacklog(t, true));
 }

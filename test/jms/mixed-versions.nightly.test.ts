@@ -1,8 +1,8 @@
-/** JMS clients fail over between nodes of this version and of 0.10.0, which cannot close an earlier connection. */
+/** JMS clients fail over between nodes of this version and of the last release. */
 import t from 'tap';
 
 import { ReceiptClient } from '../harness/receipt-client.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { startJava } from './java.ts';
 import { describeMessage, JmsClient, nextMessage } from './jms-client.ts';
@@ -11,7 +11,7 @@ import { fillQueue, untilBuffered, Worker } from './worker.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 
 t.setTimeout(0);
-const released = { build: await buildReleased('0.10.0') };
+const released = { build: await buildReleased(newestRelease) };
 const cluster = await startJmsCluster({ launch: (id) => (id === 'c' ? {} : released), age: null });
 t.teardown(async () => cluster.stop(!t.passing()));
 await cluster.connected();

@@ -1,14 +1,14 @@
-/** An upgraded node keeps a purge and a deletion to their previews, also under a master of 0.10.0. */
+/** An upgraded node keeps a purge and a deletion to their previews, also under a master of the last release. */
 import t from 'tap';
 
 import { ProcessCluster, ReceiptClient } from '../harness/index.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 t.setTimeout(0);
 
-t.test('a mixed cluster destroys no more than was confirmed, and warns that a pause does not last', async (t) => {
-  const released = { build: await buildReleased('0.10.0') };
+t.test('a mixed cluster destroys no more than was confirmed, and its nodes pass on commands for links', async (t) => {
+  const released = { build: await buildReleased(newestRelease) };
   const config = 'links: [{ name: far, uri: "tcp://127.0.0.1:1" }]\n';
   const cluster = await ProcessCluster.start({
     nodes: 2,
@@ -33,9 +33,9 @@ t.test('a mixed cluster destroys no more than was confirmed, and warns that a pa
   await fill(3);
   const outdated = await preview();
   await fill(5);
-  for (const path of ['queues/q', 'queues/q/messages'])
-    t.match(await ask('DELETE', `${path}?${outdated}`), { why: 'outdated', messages: 0 });
-  t.match(await ask('DELETE', `queues/q/messages?${await preview()}`), { done: true, messages: 8 });
+  t.match(await ask('DELETE', `queues/q?${outdated}`), { why: 'outdated', messages: 0 });
+  t.match(await ask('DELETE', `queues/q/messages?${outdated}`), { done: true, messages: 3 });
+  t.match(await ask('DELETE', `queues/q/messages?${await preview()}`), { done: true, messages: 5 });
 
   await fill(2);
   const limit = {
@@ -50,6 +50,18 @@ t.test('a mixed cluster destroys no more than was confirmed, and warns that a pa
   t.same([why, loss], ['outdated', { destroyed: 2, deadLettered: 0, queues: ['/queue/q'] }]);
   t.match(await ask('POST', 'settings/entries', { ...limit, acceptedLoss: loss }), { changed: true });
 
-  t.match(await ask('POST', 'links/far/pause', {}), { done: true, warning: /a restart resumes the link/ });
-  t.match(await ask('GET', 'links'), [{ state: 'paused' }]);
+  t.same(await ask('POST', 'links/far/pause', {}), { done: true });
+  t.match(await ask('DELETE', 'backlogs/lyon'), { why: 'not-found' });
+
+  await until(
+    'the new node to lead',
+    async () => (await ask('POST', 'transfer', { to: upgraded!.id }))['done'] === true,
+  );
+  await cluster.settled();
+  await until('the link to be paused', async () => JSON.stringify(await ask('GET', 'links')).includes('"paused"'));
+  const askOld = async (method: string, path: string): Promise<unknown> =>
+    (await cluster.ask(old!, `/api/v1/${path}`, { method, ...(method === 'POST' && { body: {} }) })).json();
+  t.same(await askOld('POST', 'links/far/resume'), { done: true });
+  t.notMatch(await ask('GET', 'links'), [{ state: 'paused' }]);
+  t.match(await askOld('DELETE', 'backlogs/lyon'), { why: 'not-found' });
 });

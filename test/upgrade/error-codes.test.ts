@@ -1,4 +1,4 @@
-/** Each ERROR has the same code whichever version the master runs, also at a node of 0.10.0. */
+/** Each ERROR has the same code whichever version the master runs, also at a node of the last release. */
 import { connect } from '@lockstep/client';
 import type { ConnectOptions } from '@lockstep/client';
 import type { ErrorCode } from '@lockstep/stomp-server/codec';
@@ -12,7 +12,7 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { ReceiptClient } from '../harness/receipt-client.ts';
 import type { FrameHeaders } from '../harness/receipt-client.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 t.setTimeout(0);
@@ -162,8 +162,8 @@ t.test('a master of this version', async (t) => {
   });
 });
 
-t.test('a cluster with nodes of 0.10.0, whose refusals share a code', async (t) => {
-  const launch = { build: await buildReleased('0.10.0') };
+t.test(`a cluster with nodes of ${newestRelease}`, async (t) => {
+  const launch = { build: await buildReleased(newestRelease) };
   const cluster = await ProcessCluster.start({ launch, config, login: 'ann:guest' });
   t.teardown(() => cluster.stop(!t.passing()));
   const old = await cluster.settled();
@@ -172,7 +172,7 @@ t.test('a cluster with nodes of 0.10.0, whose refusals share a code', async (t) 
   upgraded.launch = {};
   cluster.revive(upgraded);
   t.equal(await cluster.settled(), old);
-  await t.test('a slave of this version finds the codes', async (t) => {
+  await t.test('a slave of this version passes on the codes', async (t) => {
     await prepare(t, upgraded);
     await checkFrames(t, upgraded);
   });
@@ -180,7 +180,7 @@ t.test('a cluster with nodes of 0.10.0, whose refusals share a code', async (t) 
     await lockstep('transfer', upgraded.id, '--admin', `http://ann:guest@127.0.0.1:${upgraded.adminPort}`);
     return (await cluster.settled()) === upgraded;
   });
-  await t.test('a master of this version sends codes that a slave of 0.10.0 knows', async (t) => {
+  await t.test('a master of this version sends codes that the older slave knows', async (t) => {
     await prepare(t, old, preparation.slice(1));
     await checkFrames(t, old);
   });

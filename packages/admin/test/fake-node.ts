@@ -140,6 +140,8 @@ export class FakeNode implements RunningNode {
         topic: null,
         inPerSecond: 3.4,
         outPerSecond: 0,
+        consumedPerSecond: 0,
+        destroyedPerSecond: 0,
       },
     ];
   }

@@ -4,7 +4,15 @@ import t from 'tap';
 import { adminServer } from '../src/admin-server.ts';
 import { FakeNode } from './fake-node.ts';
 
-const figures = { depth: 5, bytes: 9, consumers: 1, unsettled: 2, inPerSecond: 3, outPerSecond: 0 };
+const figures = {
+  depth: 5,
+  bytes: 9,
+  consumers: 1,
+  unsettled: 2,
+  inPerSecond: 3,
+  outPerSecond: 0,
+  consumedPerSecond: 0,
+};
 const queues = ['orders.a', 'orders.b', `${'a'.repeat(60)}!`].map((name) => ({ name: `/queue/${name}`, ...figures }));
 const node = new FakeNode();
 Object.assign(node.queueAdmin, {

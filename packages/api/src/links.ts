@@ -42,7 +42,7 @@ export type LinkView = Answer<typeof linkViewSchema>;
 
 export const linkDoneSchema = z.object({
   done: z.literal(true),
-  warning: z.string().exactOptional().describe('Present if a restart would end the pause'),
+  warning: z.string().exactOptional().describe('Never present, because every pause is stored'),
 });
 export type LinkDone = Answer<typeof linkDoneSchema>;
 

@@ -19,7 +19,7 @@ const left: Readonly<Record<LeaveReason, z.ZodType<number>>> = {
   displaced: countSchema('Destroyed to meet a limit'),
   dropped: countSchema('Destroyed after a NACK'),
   lost: countSchema('Destroyed by `repair`, because their records were damaged'),
-  outdated: countSchema('Replaced or removed by their keys').exactOptional(),
+  outdated: countSchema('Replaced or removed by their keys'),
 };
 
 export const accountSchema = z
@@ -72,8 +72,8 @@ const status = {
   ).exactOptional(),
   inPerSecond: z.number().describe('Messages added per second, over the last five seconds'),
   outPerSecond: z.number().describe('Messages removed per second: acknowledged, expired, moved or dropped'),
-  consumedPerSecond: z.number().exactOptional().describe('Those of them that consumers or links took'),
-  destroyedPerSecond: z.number().exactOptional().describe('Those of them that were destroyed'),
+  consumedPerSecond: z.number().describe('Those of them that consumers or links took'),
+  destroyedPerSecond: z.number().describe('Those of them that were destroyed'),
 };
 
 const row = {

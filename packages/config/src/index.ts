@@ -59,7 +59,6 @@ export type { EntryEdit } from './settings/edit-document.ts';
 export { effectLines } from './settings/effect-text.ts';
 export { FileOverrides, findPrevailing } from './settings/file-overrides.ts';
 export { explainOpenings, findOpenings } from './settings/find-openings.ts';
-export { findValuesAboveLevel } from './settings/needed-level.ts';
 export { adviseAlarmAfter, describePolicy } from './settings/policy-in-force.ts';
 export { environmentName, getIn, settings } from './sources.ts';
 export type { Texts } from './sources.ts';

@@ -3,7 +3,6 @@ import t from 'tap';
 import { DestinationPolicies } from '@lockstep/node';
 
 import { editEntry } from '../src/settings/edit-document.ts';
-import { findValuesAboveLevel } from '../src/settings/needed-level.ts';
 import { configErrors, load } from './load.ts';
 
 const yamlOf = (entries: readonly object[]): { yaml: string } => ({ yaml: JSON.stringify({ destinations: entries }) });
@@ -73,14 +72,4 @@ t.test('an entry that names the queue of a virtual topic makes it collect, if it
   t.same(policiesOf({ match: queue, collectVirtualTopic: true }).collectors, [
     { queue, topic: '/topic/VirtualTopic.X', selector: '' },
   ]);
-});
-
-t.test('the settings accept a key only from the feature level that has it', async (t) => {
-  const document = { destinations: [{ glob: true, deadLetterOnLoss: false }], populateJMSXUserID: true };
-  t.match(findValuesAboveLevel(document, 10), [
-    /^`deadLetterOnLoss` needs feature level 11, and level 10 is in use/,
-    /^`populateJMSXUserID` needs/,
-  ]);
-  t.same(findValuesAboveLevel(document, 11), []);
-  t.same(findValuesAboveLevel(document, 1), [], 'a node that has not caught up does not judge');
 });

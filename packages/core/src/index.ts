@@ -83,8 +83,6 @@ export { retainShare, streamShare } from './master/limits/quotas.ts';
 export { deadLetterErrorBytesMax, joinDeadLetterReason, splitDeadLetterReason } from './model/dead-letter-reason.ts';
 export { emptyReasons } from './model/pulls.ts';
 export type { EmptyReason, PullWait } from './model/pulls.ts';
-export { featureLevels } from './model/features.ts';
-export type { Feature } from './model/features.ts';
 export type { DeclarationsOutcome } from './model/requests.ts';
 export { isTemporaryRefusal, slavesLimit, witnessLimit } from './model/refusals.ts';
 export type { SettingsRevision } from './state/settings-history.ts';

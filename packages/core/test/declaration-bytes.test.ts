@@ -62,7 +62,7 @@ t.test('declarations have the same bytes in the log and in snapshots as in the r
     { queue: '/queue/c', topic: '/topic/t.a', selector: 'a\n= 1' },
   ];
   const filterOf = () => ({ matches: () => true });
-  const bench = new Bench({ featureLevel: () => 10, collectors: () => collectors, filterOf });
+  const bench = new Bench({ hashedIdBytesMax: 0, collectors: () => collectors, filterOf });
   const found: string[] = [];
   for (const step of steps(bench, collectors)) {
     const { replica } = bench.broker;

@@ -124,17 +124,6 @@ t.test('the claims to a durable subscription are limited, and end with it', asyn
   t.same(bench.broker.replica.durableClaimsOf(queue), []);
 });
 
-t.test('below feature level 11, only the login of the owner is stored', async (t) => {
-  let level = 10;
-  const bench = new Bench({ featureLevel: () => level });
-  visit(bench, 'a', 'ann', ['shop']);
-  visit(bench, 'b', 'bob', ['shop']);
-  t.strictSame(bench.broker.replica.durableClaimsOf(queue), [{ login: 'ann' }]);
-  level = 11;
-  visit(bench, 'c', 'ann', ['shop']);
-  t.strictSame(bench.broker.replica.durableClaimsOf(queue), [{ login: 'ann', groups: ['shop'] }]);
-});
-
 t.test('an owner is deleted unless a durable subscription uses it', async (t) => {
   const bench = new Bench(everywhere({ deleteIdle: 10_000 }));
   const out = new ByteWriter(0);

@@ -57,17 +57,10 @@ t.test('a quiet broker keeps no hashes', async (t) => {
   }
 });
 
-t.test('a set number of ids, and an older member, leave the hashes off', async (t) => {
-  let level = 10;
-  const benches = [start({ hashedIdBytesMax: 0 }), start({ featureLevel: () => level })];
-  for (const bench of benches) for (let i = 0; i < 2; i++) sendIds(bench, 0, 20);
-  t.same(
-    benches.map((bench) => depthOf(bench, queue)),
-    [40, 40],
-  );
-  level = 11;
-  for (let i = 0; i < 2; i++) sendIds(benches[1]!, 100, 120);
-  t.equal(depthOf(benches[1]!, queue), 60);
+t.test('a set number of ids leaves the hashes off', async (t) => {
+  const bench = start({ hashedIdBytesMax: 0 });
+  for (let i = 0; i < 2; i++) sendIds(bench, 0, 20);
+  t.equal(depthOf(bench, queue), 40);
 });
 
 t.test('the time of an outage does not count', async (t) => {

@@ -80,7 +80,6 @@ export class TranslationBench {
         branches: { statusOf: (xid) => this.branchStatuses.get(xid) ?? 'unknown', listUnfinished: () => [] },
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
-      hasPlainReplyAddresses: () => true,
       adviceFor: (protocol) => `advice for ${protocol}`,
     });
     this.startSession();

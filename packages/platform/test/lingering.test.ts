@@ -24,11 +24,10 @@ class EndedSessions implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
-  readonly branches = null;
+  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
   readonly isAtMaster = false;
   readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;
-  readonly hasFeature = (): boolean => false;
   attach(): void {}
   submit(request: Request): void {
     this.requests.push(request);

@@ -45,7 +45,6 @@ class OpenWireRun {
       ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
       resourceId: 'paris:a:1',
       serving: () => served,
-      hasPlainReplyAddresses: () => true,
       adviceFor: () => '',
     });
     const startSession = (): void => {

@@ -40,8 +40,6 @@ export interface ShopOptions {
   readonly start: (surroundings: Surroundings, results: Results) => Application;
   /** Default: both. */
   readonly results?: Results;
-  /** Default: three new nodes. The shop stops it. */
-  readonly cluster?: ProcessCluster;
 }
 
 interface ShopParts {
@@ -65,7 +63,7 @@ export class Shop {
 
   /** Everything ends with the test. If that fails, the cluster's directory stays, with the application's output. */
   static async open(t: Test, options: ShopOptions): Promise<Shop> {
-    const cluster = options.cluster ?? (await startJmsCluster({ nodes: 3 }));
+    const cluster = await startJmsCluster({ nodes: 3 });
     t.teardown(async () => cluster.stop(!t.passing()));
     const { results = { rows: true, invoices: true } } = options;
     const database = await Database.start();

@@ -2,28 +2,12 @@
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { buildReleased } from '../../harness/released-build.ts';
-import { startJmsCluster } from '../jms-cluster.ts';
 import { startTomee } from './applications.ts';
 import { onePhaseSteps, Shop, twoPhaseSteps } from './shop.ts';
-import type { ProcessCluster } from '../../harness/process-cluster.ts';
 import type { Step } from '../openwire-line.ts';
 import type { Victim } from './shop.ts';
 
 t.setTimeout(0);
-
-/** A new broker ignores a hold, so 0.10.0 founds this one. */
-async function startAtLevel10(t: Test): Promise<ProcessCluster> {
-  const cluster = await startJmsCluster({ launch: { build: await buildReleased('0.10.0') }, age: null });
-  for (const node of cluster.nodes) {
-    await cluster.connected();
-    await cluster.kill(node, 'SIGTERM');
-    node.launch = { variables: { LOCKSTEP_HOLD_FEATURE_LEVEL: 'true' } };
-    cluster.revive(node);
-  }
-  t.equal((await cluster.status(await cluster.connected()))?.featureLevel?.inUse, 10);
-  return cluster;
-}
 
 async function play(t: Test, shop: Shop, steps: readonly Step[], victims: readonly Victim[]): Promise<void> {
   const check = async (what: string): Promise<void> => {
@@ -74,19 +58,4 @@ await t.test('a kill of TomEE between the phases leaves branches for an operator
 await t.test('a bean that only receives, without `failover:`', async (t) => {
   const shop = await Shop.open(t, { hasFailover: false, start: startTomee, results: onlyReceiving });
   await play(t, shop, onePhaseSteps, ['the connections', 'the application']);
-});
-
-await t.test('at level 10, a bean that only receives', async (t) => {
-  const cluster = await startAtLevel10(t);
-  const shop = await Shop.open(t, { cluster, hasFailover: true, start: startTomee, results: onlyReceiving });
-  await play(t, shop, onePhaseSteps, ['the connections', 'the master']);
-});
-
-await t.test('at level 10, a bean that needs two phases loses no order', async (t) => {
-  const cluster = await startAtLevel10(t);
-  const shop = await Shop.open(t, { cluster, hasFailover: true, start: startTomee, results: onlyInvoices });
-  await shop.order('order', 20);
-  await shop.settle();
-  t.equal((await shop.drain('ActiveMQ.DLQ')).length, 20, 'each order is a dead letter');
-  t.strictSame(await shop.drain('invoices'), []);
 });

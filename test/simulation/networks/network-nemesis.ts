@@ -63,11 +63,8 @@ const linkFaults: Readonly<Record<string, NetworkFault>> = {
   pauseLink({ scenario, brokers, random }) {
     const { name, from } = random.pick(scenario.links);
     const broker = brokers.find(({ id }) => id === from)!;
-    const pause = (isPaused: boolean): void => {
-      for (const { node } of broker.cluster.nodes) node?.services.nodeLinks.pauseInMemory(name, isPaused);
-    };
-    pause(true);
-    return () => pause(false);
+    broker.setLinkPaused(name, true);
+    return () => broker.setLinkPaused(name, false);
   },
 };
 

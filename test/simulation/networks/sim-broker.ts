@@ -24,6 +24,8 @@ export interface NetworkContext {
   readonly configure?: (options: BrokerNodeOptions) => BrokerNodeOptions;
 }
 
+const pauseCheckMs = 50;
+
 /** A logical broker of a network: a simulated cluster with links, and the checks of that cluster. */
 export class SimBroker {
   readonly id: string;
@@ -38,6 +40,8 @@ export class SimBroker {
   readonly watchers: Set<() => void> = new Set();
   readonly #context: NetworkContext;
   readonly #scenario: Scenario;
+  /** By link: whether the operator wants it to be paused. */
+  readonly #wantedPauses = new Map<string, boolean>();
 
   constructor(id: string, context: NetworkContext) {
     this.id = id;
@@ -65,6 +69,21 @@ export class SimBroker {
     this.invariants = new Invariants();
     this.budget = new DamageBudget(this.cluster);
     for (const node of this.cluster.nodes) this.cluster.start(node);
+  }
+
+  /** The operator repeats the command whenever the state differs: a master can fail, and a restore undoes commands. */
+  setLinkPaused(link: string, isPaused: boolean): void {
+    const isFirst = this.#wantedPauses.size === 0;
+    this.#wantedPauses.set(link, isPaused);
+    if (isFirst) this.#keepPauses();
+  }
+
+  #keepPauses(): void {
+    const { master } = this;
+    for (const [link, isPaused] of this.#wantedPauses)
+      if (master !== null && master.broker.replica.state.links.paused.has(link) !== isPaused)
+        void master.services.links.execute({ type: isPaused ? 'pause' : 'resume', link });
+    this.#context.world.simulation.schedule(pauseCheckMs, 'pauses of links', null, () => this.#keepPauses());
   }
 
   #createCluster(): SimCluster {

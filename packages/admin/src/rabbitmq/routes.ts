@@ -20,8 +20,17 @@ import type { AddCall, ProcessLimits, Row } from './requests.ts';
 const rabbitMqVersion = '4.2.0';
 const pageSizeMax = 500;
 const patternLengthMax = 1000;
-const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, delayed: 0, inPerSecond: 0, outPerSecond: 0 };
-type QueueFigures = Pick<QueueStatus, keyof typeof emptyQueue | 'consumedPerSecond' | 'account' | 'stream'>;
+const emptyQueue = {
+  depth: 0,
+  bytes: 0,
+  consumers: 0,
+  unsettled: 0,
+  delayed: 0,
+  inPerSecond: 0,
+  outPerSecond: 0,
+  consumedPerSecond: 0,
+};
+type QueueFigures = Pick<QueueStatus, keyof typeof emptyQueue | 'account' | 'stream'>;
 
 /** See `AdminOptions`. */
 interface RabbitMqSources {
@@ -102,9 +111,9 @@ function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
     message_stats: {
       ...(account && countersOf(figures)),
       publish_details: { rate: inPerSecond },
-      deliver_get_details: { rate: queue.consumedPerSecond ?? 0 },
-      deliver_details: { rate: queue.consumedPerSecond ?? 0 },
-      ack_details: { rate: queue.consumedPerSecond ?? 0 },
+      deliver_get_details: { rate: queue.consumedPerSecond },
+      deliver_details: { rate: queue.consumedPerSecond },
+      ack_details: { rate: queue.consumedPerSecond },
     },
   };
 }
@@ -221,14 +230,13 @@ function nameFilter(
 }
 
 async function sumQueues(request: FastifyRequest): Promise<QueueFigures & Record<'count' | 'ack', number>> {
-  const sum = { ...emptyQueue, consumedPerSecond: 0, count: 0, ack: 0 };
+  const sum = { ...emptyQueue, count: 0, ack: 0 };
   const keys = Object.keys(emptyQueue) as (keyof typeof emptyQueue)[];
   for await (const queues of queueSlices(request)) {
     sum.count += queues.length;
     for (const queue of queues) {
       for (const key of keys) sum[key] += queue[key] ?? 0;
       sum.ack += figuresOfQueue(queue).acknowledged;
-      sum.consumedPerSecond += queue.consumedPerSecond ?? 0;
     }
   }
   return sum;

@@ -1,4 +1,4 @@
-import type { HandOverDone, LinkDone, LinkView, QueueAdminDone, RemoteBacklogView } from '@lockstep/api';
+import type { HandOverDone, LinkView, QueueAdminDone, RemoteBacklogView } from '@lockstep/api';
 import { defaultHost, hasPrefix } from '@lockstep/kernel';
 import {
   brokerArguments,
@@ -9,7 +9,7 @@ import {
   formatQuantity,
   formatTimestamp,
 } from '@lockstep/node';
-import { CommandError, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
+import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminUrl, AdminFlags } from '../admin-client.ts';
@@ -129,9 +129,8 @@ const confirmations = {
 /** @throws CommandError */
 export async function controlLink(type: keyof typeof confirmations, link: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/links/${encodeURIComponent(link)}/${type}`;
-  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as LinkDone;
+  const outcome = await askAdmin(adminUrlOf(flags), 'POST', path);
   printText(flags.json === true ? jsonText(outcome) : confirmations[type](link));
-  if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }
 
 /** Returns whether the argument of `pause` or `resume` names a link. Otherwise it names a queue. */

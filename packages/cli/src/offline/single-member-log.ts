@@ -172,7 +172,6 @@ export class SingleMemberLog {
     let start = 0;
     const target: ImportTarget = {
       state: replica.state,
-      level: () => this.#log!.level,
       now: () => clock.wallMs(),
       lastStart: () => start,
       propose,

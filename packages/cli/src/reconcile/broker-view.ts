@@ -44,7 +44,7 @@ export class BrokerView {
   /** See `BrokerAnswers.resentJobs`. @throws CommandError */
   async findResentSchedules(shared: number, ids: ComparisonQuery['ids']): Promise<readonly (PendingSchedule | null)[]> {
     const parts = await this.#askInParts(shared, 'ids', ids);
-    return parts.flatMap((answers) => answers.resentJobs ?? answers.ids.map(() => null));
+    return parts.flatMap((answers) => answers.resentJobs);
   }
 
   async #askInParts(

@@ -125,7 +125,7 @@ export function reconcileWith(
     const differences: LogDifference[] = [];
     for (const head of logs) {
       const isOwn = head.clusterId === broker.basis.clusterId;
-      const { history = null } = broker.basis;
+      const { history } = broker.basis;
       // A log of the broker's own cluster can have entries that the broker lacks, if the broker was started with an old
       // copy of its data. `divergence` then tells where the two logs part.
       const divergence = isOwn && history !== null && head.history ? findDivergence(head.history, history) : undefined;

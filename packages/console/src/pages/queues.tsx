@@ -41,7 +41,7 @@ const columns: readonly Column<ListedQueue>[] = [
     title: 'Destroyed/s',
     isNumber: true,
     isMinor: true,
-    cell: ({ destroyedPerSecond = 0 }) => <Count value={destroyedPerSecond} format={rateText} />,
+    cell: ({ destroyedPerSecond }) => <Count value={destroyedPerSecond} format={rateText} />,
   },
   { ...growthColumn, isMinor: true },
   { ...sizeColumn, isMinor: true },

@@ -5,7 +5,7 @@ import { busiest } from '../../src/pages/busiest.ts';
 
 function queue(name: string, depth: number, inPerSecond: number, outPerSecond: number): QueueStatus {
   const others = { bytes: 0, consumers: 0, unsettled: 0, paused: false, topic: null };
-  return { name, depth, inPerSecond, outPerSecond, ...others };
+  return { name, depth, inPerSecond, outPerSecond, consumedPerSecond: outPerSecond, destroyedPerSecond: 0, ...others };
 }
 
 t.test('queues that grow and the deepest ones are listed together, each once', (t) => {

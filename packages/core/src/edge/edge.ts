@@ -5,8 +5,6 @@ import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
-import { hasFeature } from '../model/features.ts';
-import type { Feature } from '../model/features.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
@@ -439,10 +437,6 @@ export class Edge {
     // The readers of a stream have selectors of their own.
     if (this.#parts.readers.sourcesOf(request) !== null) return 'none';
     return isSameDeclaration(known, requestedDeclaration(bound)!) ? 'none' : 'replaced';
-  }
-
-  hasFeature(feature: Feature): boolean {
-    return hasFeature(this.#parts.options, feature);
   }
 
   /**

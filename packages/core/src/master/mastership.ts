@@ -211,7 +211,7 @@ export class Mastership {
   }
 
   /** Describes the dispatch state of the queue. `depth`: its number of messages. */
-  describeQueue(queue: string, depth: number): DispatchDetails & { readonly expired: number } {
+  describeQueue(queue: string, depth: number): DispatchDetails {
     const awaited = this.#parts.awaited.findFor(queue);
     const expired = this.#parts.expired.countFor(queue);
     const details = { ...this.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.timekeeping.beganMs };

@@ -54,7 +54,6 @@ export interface MessageAttributes {
   /** Whether the sender has asked for persistence. */
   readonly persistence: 'yes' | 'no' | 'unsaid';
   readonly schedule: MessageSchedule | null;
-  /** It needs the feature `keys`. */
   readonly key?: MessageKey;
 }
 

@@ -42,7 +42,7 @@ export type StreamDeclaration = StreamLimits & { readonly scope?: DeclaringScope
 export interface DurableClaim {
   /** Empty for clients without a login. */
   readonly login: string;
-  /** The user's groups at its last SUBSCRIBE, sorted. Absent: that was before the feature `durableClaims`. */
+  /** The user's groups at its last SUBSCRIBE, sorted. Absent: the claim is from before feature level 11. */
   readonly groups?: readonly string[];
 }
 

@@ -33,7 +33,10 @@ export interface BrokerOptions {
   readonly wallMs: () => number;
   /** Milliseconds since an arbitrary start; never decreases. */
   readonly monotonicMs: () => number;
-  /** The feature level in use (ADR 0011). It can rise at any time, and nodes learn of it one after the other. */
+  /**
+   * The feature level in use (ADR 0011), for the features that the last release lacks (docs/internals/recipes.md). It
+   * can rise at any time, and nodes learn of it one after the other.
+   */
   readonly featureLevel: () => number;
   /** For tests: each turn checks the turn lists (see `TurnList`), the state and the dispatcher (`InvariantChecks`). */
   readonly checksInvariants: boolean;

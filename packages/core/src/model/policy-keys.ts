@@ -1,8 +1,6 @@
-// The keys of a policy. Each is declared only here. The schema and the reference of the configuration, the checks of
-// feature levels, and the types and defaults of policies are derived from this table (docs/internals/recipes.md).
+// The keys of a policy. Each is declared only here. The schema and the reference of the configuration, and the
+// types and defaults of policies, are derived from this table (docs/internals/recipes.md).
 import { sharedDeadLetterQueue } from '@lockstep/kernel';
-
-import type { Feature } from './features.ts';
 
 /**
  * What a key applies to.
@@ -44,8 +42,6 @@ export type PolicyKey = KeyType & {
   /** Undefined: the key has no value unless an entry sets it. */
   readonly default: PolicyValue;
   readonly scope: PolicyScope;
-  /** The feature that the broker's settings need for this key; left out: all members know the key. */
-  readonly feature?: Feature;
   /** The text for the reference and the JSON Schema. */
   readonly description: string;
 };
@@ -138,7 +134,6 @@ const table = {
     type: 'flag',
     default: false,
     scope: 'queues-and-topics',
-    feature: 'deadLetterConditions',
     description:
       'Whether messages with `persistent:false` become dead letters too, instead of being dropped. Expired ones also need `expired: dead-letter`.',
   },
@@ -146,7 +141,6 @@ const table = {
     type: 'flag',
     default: true,
     scope: 'queues-and-topics',
-    feature: 'deadLetterConditions',
     description:
       "Whether a lost connection that `countLostConnections` counts can be a message's last delivery. With `false`, the message returns at once, as in ActiveMQ, and the redelivery policy of a transacted JMS session decides by the count.",
   },

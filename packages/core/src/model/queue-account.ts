@@ -61,7 +61,6 @@ export interface Imbalance {
 /** Returns the number of messages that have left, for all reasons or for the given ones. */
 export function countLeft({ left }: QueueAccount, reasons: readonly LeaveReason[] = leaveReasons): number {
   let messages = 0;
-  // An account from an older node lacks the newer reasons.
-  for (const reason of reasons) messages += left[reason] ?? 0;
+  for (const reason of reasons) messages += left[reason];
   return messages;
 }

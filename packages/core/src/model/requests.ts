@@ -85,9 +85,9 @@ export interface Settlement {
    * but the delivery is not counted, and only `delayMs` delays it.
    */
   readonly outcome: 'ack' | 'auto-ack' | 'return' | NackAction;
-  /** Delay in milliseconds, for `delay`, and with the feature `postponements` for `return`. */
+  /** Delay in milliseconds, for `delay` and for `return`. */
   readonly delayMs?: number;
-  /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
+  /** Why the consumer has failed, for messages that become dead letters. */
   readonly error?: string;
   /**
    * With `return`, outside of transactions: the client drops deliveries that a `revoked` effect has named. Their
@@ -151,7 +151,7 @@ export type Request =
       readonly isRestricted?: boolean;
       /**
        * The subscription gets a message only for a `pull`, and has no prefetch window. This is its first pull. Not for
-       * browsers, readers and retroactive subscribers. It needs the feature `pulls`.
+       * browsers, readers and retroactive subscribers.
        */
       readonly firstPull?: PullWait;
       /** If present, a subscription to the one queue `Q` also consumes `/queue/Q::Q`. */
@@ -194,7 +194,7 @@ export type Request =
   /**
    * Makes the session the holder of a named temporary destination, and closes a session that still holds it.
    * `destination`: a new full name. If the login has a destination of that chosen name, it keeps its present full name.
-   * The session must have sent `registerOwner`. This request and the next two need the feature `namedTemporaries`.
+   * The session must have sent `registerOwner`.
    */
   | {
       readonly type: 'claimTemporary';
@@ -228,9 +228,9 @@ export type Request =
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /**
    * The client of a subscription leaves, and gets no more messages. It keeps those that it has or that are in transit until
-   * it settles them, or until `unsubscribe` or `endSession`. Without `ack:auto`, it needs the feature `workers`.
+   * it settles them, or until `unsubscribe` or `endSession`.
    * `withdrawn`: the tags of messages that it will never see, which return without being marked as redelivered.
-   * It overtakes the session's waiting requests, and has no effect without the feature `drainingConsumers`.
+   * It overtakes the session's waiting requests.
    */
   | {
       readonly type: 'drain';
@@ -239,7 +239,7 @@ export type Request =
       readonly withdrawn: readonly number[];
       /**
        * The withdrawn messages, and those in transit, stay unmarked even if their next consumer has got later messages
-       * before. It needs the feature `pulls`.
+       * before.
        */
       readonly isUnseen?: true;
     }
@@ -257,7 +257,7 @@ export type Request =
     }
   /**
    * The client has taken these messages and will settle them later, so they leave the subscription's window. It
-   * overtakes the session's waiting requests, and needs the feature `pulls`.
+   * overtakes the session's waiting requests.
    */
   | {
       readonly type: 'keep';
@@ -335,7 +335,7 @@ export type Request =
       readonly declarations?: DeclarationsOutcome;
       /**
        * The transaction is only prepared, or has neither sends nor settlements and stands for another action. After the
-       * reply, `BranchReader.statusOf` has the result. It needs the feature `preparedBranches`.
+       * reply, `BranchReader.statusOf` has the result.
        */
       readonly branch?: BranchOrder;
     }
@@ -358,7 +358,7 @@ export type Request =
     }
   /**
    * As the first request of a session: a refusal has no effect on its later requests. The messages that a refused
-   * `commit` would have settled stay unacknowledged. It needs the feature `independentRequests`.
+   * `commit` would have settled stay unacknowledged.
    */
   | { readonly type: 'beginIndependent'; readonly session: SessionId }
   /** Confirms that the session's client is still connected, in reply to `contested`. */

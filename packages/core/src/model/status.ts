@@ -153,8 +153,8 @@ export interface DeadLetterCounts {
   /** Most frequent reason first. */
   readonly counts: readonly (DescribedDeadLetter & {
     readonly messages: number;
-    /** Those of them for which a lost connection has counted a delivery; absent in replies of older nodes. */
-    readonly afterLostConnections?: number;
+    /** Those of them for which a lost connection has counted a delivery. */
+    readonly afterLostConnections: number;
   })[];
 }
 
@@ -167,8 +167,8 @@ export type ReachedDeliveryLimit =
 export interface DispatchDetails {
   /** Start of the mastership. The master knows nothing from before. */
   readonly sinceMs: number;
-  /** Expired messages that this node has removed from the queue; absent in replies of older nodes. */
-  readonly expired?: number;
+  /** Expired messages that this node has removed from the queue. */
+  readonly expired: number;
   /**
    * The queue's messages would move on to the subscriptions that have its name as `x-queue-name`, but the permissions
    * forbid that.
@@ -258,8 +258,8 @@ export interface MessageDetails {
   readonly size: number;
   /** Number of counted deliveries. */
   readonly count: number;
-  /** How many of them have ended with a lost connection; absent in replies of older nodes. */
-  readonly lostConnections?: number;
+  /** How many of them have ended with a lost connection. */
+  readonly lostConnections: number;
   readonly deadLetter: DescribedDeadLetter | null;
   /** The prepared branch that has acknowledged it; absent: none. */
   readonly branch?: HoldingBranch;

@@ -8,10 +8,7 @@ import type { Refusal } from './requests.ts';
 /** Selects the messages in `/queue/A::A` that are for `/queue/A`. */
 export const aliasSelector: string = `"${routeHeader}" IS NULL`;
 
-/**
- * True if the policy makes this queue a stream. That also holds below the feature level of streams. Nobody gets the
- * queue's messages then, because a consumer would remove them.
- */
+/** True if the policy makes this queue a stream. */
 export function isStreamByPolicy(options: BrokerOptions, queue: string): boolean {
   return options.hasStreamPolicies() && isNamedQueue(queue) && options.policyOf(queue).stream;
 }

@@ -3,7 +3,6 @@ import type { SessionId } from '@lockstep/kernel';
 import type { Access } from '../access/access.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { Effect } from '../model/effects.ts';
-import type { Feature } from '../model/features.ts';
 import type { Request } from '../model/requests.ts';
 import type { DestinationSendStatus } from '../model/status.ts';
 import type { BranchReader } from '../model/branches.ts';
@@ -139,10 +138,8 @@ export interface BrokerPort {
   findTemporary(destination: string, login: string): { readonly queue: string; readonly owner: string } | undefined;
   /** Whether this node is the master and serves, so that the request `catchUp` would bring it no new declaration. */
   readonly isAtMaster: boolean;
-  /** The branches of two-phase commit, as far as this node has applied them. Null: the feature level has none. */
-  readonly branches: BranchReader | null;
-  /** Whether all members have the feature. */
-  hasFeature(feature: Feature): boolean;
+  /** The branches of two-phase commit, as far as this node has applied them. */
+  readonly branches: BranchReader;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -75,7 +75,7 @@ export interface TopicInterest {
   readonly topic: string;
   readonly consumers: number;
   /**
-   * The selectors of a pattern's subscribers, if every subscriber has a selector. Needs the feature `patternSelectors`.
+   * The selectors of a pattern's subscribers, if every subscriber has a selector.
    */
   readonly selectors?: readonly string[];
 }

@@ -50,11 +50,11 @@ export const sectionType = {
   doubtfulKeys: 121,
   /** See `DispatchRange.messages`; after the queues, and absent if it is 0. */
   dispatchRange: 140,
-  /** The `IdHashing`; absent if there is none. From feature level 11. */
+  /** The `IdHashing`; absent if there is none. */
   idHashing: 190,
-  /** A virtual host, and some of its `HashedIds`, oldest first. From feature level 11. */
+  /** A virtual host, and some of its `HashedIds`, oldest first. */
   hashedIds: 191,
-  /** See `captureBranches`; absent if no branch was ever prepared. From feature level 11. */
+  /** See `captureBranches`; absent if no branch was ever prepared. */
   branches: 200,
 } as const;
 

@@ -59,7 +59,7 @@ export function writeRevision(out: ByteWriter, { revision, atMs, author, changes
   for (const text of [author, changes, document]) out.prefixed(encodeText(text));
 }
 
-/** Returns the command that adds a revision. It needs the feature `settings`, and with hosts `removingHosts`. */
+/** Returns the command that adds a revision. */
 export function settingsCommand(revision: SettingsRevision, removedHosts: readonly string[] = []): Uint8Array {
   const out = beginCommand(
     removedHosts.length > 0 ? commandType.settingsRemovingHosts : commandType.settings,

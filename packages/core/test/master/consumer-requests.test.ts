@@ -18,7 +18,7 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
   connection.lastAttachedNode = { isAttached: true, collectMessages() {} } as unknown as AttachedNode;
   const context = {
     state: { declarations: new Map([[queue, { kind: 'binding', queue, ...binding, usedMs: 0 }]]) },
-    options: { policyOf: () => defaultPolicy, featureLevel: () => Infinity },
+    options: { policyOf: () => defaultPolicy },
     changes: { isInFlight: () => false },
     dispatcher: { countConsumers: () => ({ consumers }), consumersOf: () => [{ receiver: { node: 'a' } }] },
     consumers: { subscribe: () => {} },

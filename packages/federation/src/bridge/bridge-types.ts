@@ -39,8 +39,8 @@ export interface BridgeOptions<M> {
   readonly replies: string | null;
   /** Those of `listed` that stand for exchanges. */
   readonly exchanges: readonly string[];
-  /** The link's durable subscriptions in the log, the oldest first; null: the feature level allows none. */
-  readonly recorded: readonly DurableSubscription[] | null;
+  /** The link's durable subscriptions in the log, the oldest first. */
+  readonly recorded: readonly DurableSubscription[];
   /** The destinations that may use the link. */
   readonly filter: LinkFilter;
   /**

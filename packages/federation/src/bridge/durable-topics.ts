@@ -22,8 +22,8 @@ interface Durable extends DurableSubscription {
 }
 
 export interface DurableTopicsOptions {
-  /** The subscriptions that the log has, the oldest first; null: it cannot record any at its feature level. */
-  readonly recorded: readonly DurableSubscription[] | null;
+  /** The subscriptions that the log has, the oldest first. */
+  readonly recorded: readonly DurableSubscription[];
   /** How long an ordinary subscription continues beside the durable one that replaces it. */
   readonly overlapMs: number;
 }
@@ -48,12 +48,10 @@ export class DurableTopics {
   #planned: readonly string[] = [];
   /** The wanted topics that exceed `subscriptionsMax`. */
   #excess: readonly string[] = [];
-  #canRecord: boolean;
 
   constructor(options: DurableTopicsOptions) {
     this.#options = options;
-    this.#canRecord = options.recorded !== null;
-    for (const one of options.recorded ?? []) this.#durables.set(one.topic, createDurable(one, -Infinity));
+    for (const one of options.recorded) this.#durables.set(one.topic, createDurable(one, -Infinity));
   }
 
   /** The subscriptions that are both recorded and planned, the oldest first. */
@@ -81,7 +79,6 @@ export class DurableTopics {
 
   /** Call `plan` afterwards. */
   setRecorded(recorded: readonly DurableSubscription[]): void {
-    this.#canRecord = true;
     const before = this.#durables;
     this.#durables = new Map();
     for (const one of recorded) {
@@ -111,7 +108,7 @@ export class DurableTopics {
     const owner = this.#ownerOf(topic);
     if (owner?.pattern !== undefined) return true;
     if (owner !== undefined) return hasOne && nowMs < owner.servesFromMs;
-    const isComing = this.#canRecord && this.#planned.includes(topic) && !this.#durables.has(topic);
+    const isComing = this.#planned.includes(topic) && !this.#durables.has(topic);
     return hasOne || !isComing || hasWildcard(topic);
   }
 

@@ -266,7 +266,7 @@ export function writeControl(message: ControlMessage): string {
 }
 
 /**
- * The abilities that every hello states. Brokers of 0.9.0 and 0.10.0 read them, and the hello of an older broker lacks
+ * The abilities that every hello states. Brokers from 0.9.0 on read them, and the hello of an older broker lacks
  * at least one. A *hello* is the first message of each side. One that lacks an ability is read as `isTooOld`, so a
  * further entry here would lock out all released brokers.
  */

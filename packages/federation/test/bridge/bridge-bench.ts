@@ -75,7 +75,7 @@ export class BridgeBench {
       drains: [],
       replies: null,
       exchanges: [],
-      recorded: null,
+      recorded: [],
       filter: passAll,
       prefetch: 5,
       openedMs: ++this.#opened,

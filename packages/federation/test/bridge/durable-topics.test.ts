@@ -5,10 +5,11 @@ import { DurableTopics } from '../../src/bridge/durable-topics.ts';
 const kept = { name: 'kept', topic: '/topic/a' };
 const always = (): boolean => true;
 
-t.test('an ordinary subscription serves while the feature level allows no records', async (t) => {
-  const topics = new DurableTopics({ recorded: null, overlapMs: 1000 });
+t.test('an ordinary subscription serves until the durable one has replaced it', async (t) => {
+  const topics = new DurableTopics({ recorded: [], overlapMs: 1000 });
   t.same(topics.plan(['/topic/a'], always), ['/topic/a']);
-  t.ok(topics.needsOrdinary('/topic/a', false, 0));
+  t.ok(topics.needsOrdinary('/topic/a', true, 0));
+  t.notOk(topics.needsOrdinary('/topic/a', false, 0), 'no new one begins');
   topics.setRecorded([kept]);
   t.ok(topics.needsOrdinary('/topic/a', true, 0), 'it continues until the durable one is confirmed');
   topics.handleConfirmed('/topic/a', 0);

@@ -202,9 +202,7 @@ for (const [owned, group, attributes] of [
       join(net, 'a', 'near', 10);
     };
     join(net, 'b', 'far', 10, attributes);
-    // No snapshot has the note of this message, which precedes the feature level.
     send(net, 'a', '0', group && 'early');
-    a.featureLevel = 11;
     send(net, 'a', '1', group);
     restart();
     send(net, 'a', '2', group);

@@ -114,7 +114,6 @@ export class Site implements ConnectionPort {
   last: Delivery | null = null;
   /** The missed topic messages that it has counted, as `topic cause subscriber`. */
   readonly drops: string[] = [];
-  featureLevel = 10;
   /** A change takes effect with the next mastership. */
   demandBytesMax: number = Infinity;
   /** A change takes effect with the next mastership. */
@@ -147,7 +146,6 @@ export class Site implements ConnectionPort {
       ...this.policies.get(destination),
     });
     const limits = {
-      featureLevel: () => this.featureLevel,
       policyOf,
       retainedTopics: () => this.retainedTopics,
       collectors: () => this.collectors,

@@ -10,12 +10,12 @@ const topic = '/topic/t';
 const holdMs = 8000;
 
 /** A chain in which all brokers subscribe. */
-function createChain(first: Partial<BrokerLink> = {}, featureLevel = 11): [Net, Site, Site, Site] {
+function createChain(first: Partial<BrokerLink> = {}): [Net, Site, Site, Site] {
   const net = new Net('a', 'b', 'c');
   net.link('a', 'b', { reconnect: { ms: 20, msMax: 20 }, ...first });
   net.link('b', 'c');
   for (const site of net.sites.values()) {
-    Object.assign(site, { holdMs, featureLevel });
+    site.holdMs = holdMs;
     site.subscribe('s', topic);
   }
   net.run();
@@ -91,18 +91,13 @@ t.test('a master that takes over during the outage reports the gap', async (t) =
   t.equal(seenAt(b), 'before !after');
 });
 
-t.test('a broker that takes nothing over the link, or has an older member, marks nothing', async (t) => {
-  for (const [link, level] of [
-    [{ takes: false }, 11],
-    [{}, 10],
-  ] as const) {
-    const [net, a] = createChain(link, level);
-    cut(net);
-    net.run(2 * holdMs);
-    heal(net);
-    publish(a, 'local');
-    t.equal(seenAt(a), 'local');
-  }
+t.test('a broker that takes nothing over the link marks nothing', async (t) => {
+  const [net, a] = createChain({ takes: false });
+  cut(net);
+  net.run(2 * holdMs);
+  heal(net);
+  publish(a, 'local');
+  t.equal(seenAt(a), 'local');
 });
 
 for (const [event, interrupt] of [
@@ -112,7 +107,7 @@ for (const [event, interrupt] of [
   t.test(`${event} leaves a mark if the link fetches topics from another product`, async (t) => {
     for (const fetchesTopics of [true, false]) {
       const net = new Net('a', 'stomp:b');
-      for (const site of net.sites.values()) Object.assign(site, { holdMs, featureLevel: 11 });
+      for (const site of net.sites.values()) site.holdMs = holdMs;
       net.link('a', 'stomp:b', { name: 'a-b', reconnect: { ms: 20, msMax: 20 }, fetchesTopics });
       net.run();
       const a = net.at('a');
@@ -193,7 +188,7 @@ for (const [end, breakLink] of [
 t.test('a long outage of a one-way link marks the subscribers further on, also after a restart', async (t) => {
   for (const restarts of [false, true]) {
     const net = new Net('a', 'b', 'c');
-    for (const site of net.sites.values()) Object.assign(site, { holdMs, featureLevel: 11 });
+    for (const site of net.sites.values()) site.holdMs = holdMs;
     const [a, b, c] = [...net.sites.values()] as [Site, Site, Site];
     net.link('a', 'b', { reconnect: { ms: 20, msMax: 20 } });
     net.link('b', 'c');
@@ -214,7 +209,7 @@ t.test('a long outage of a one-way link marks the subscribers further on, also a
   }
 });
 
-t.test('a notice names only topics that its link admits, and no broker of 0.10.0 gets one', async (t) => {
+t.test('a notice names only topics that its link admits, and no broker before 0.11.0 gets one', async (t) => {
   for (const isOld of [false, true]) {
     const filter = new LinkFilter({ include: [], exclude: ['/topic/private'] }, '/');
     const [net, a, b] = createChain({ filter });

@@ -39,8 +39,7 @@ export class ClockService {
   async set(request: ClockRequest): Promise<ClockOutcome> {
     const { reply, failure } = await this.#ports.requests.setTime.ask(request);
     if (failure === undefined) return reply;
-    const reason =
-      'no master that can set the time has answered: find the master with `lockstep status`; if its version is older, upgrade it, or transfer mastership with `lockstep transfer`';
+    const reason = 'no master has answered: check the broker with `lockstep status`';
     return { done: false, why: 'no-leader', reason };
   }
 

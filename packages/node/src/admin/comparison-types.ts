@@ -6,8 +6,7 @@ export interface BrokerBasis extends ComparisonBasis {
   readonly clusterId: string;
   /** The clusters that takeovers have replaced, oldest first. They include those from before feature level 6. */
   readonly formers: readonly { readonly clusterId: string; readonly position: number }[];
-  /** Absent in the answers of version 0.5. */
-  readonly history?: History | null;
+  readonly history: History | null;
 }
 
 export interface BrokerQueueFacts extends QueueFacts {
@@ -21,12 +20,12 @@ export interface BrokerAnswers extends ComparisonAnswers {
   /**
    * One item for each duplicate id in the query's `ids`. After a takeover, a producer may have repeated a SEND with
    * that id. If the repeated SEND is a delayed topic message that is not due yet, the item is its schedule; null: no
-   * such schedule was found. Versions before 0.7 send no list.
+   * such schedule was found.
    */
-  readonly resentJobs?: readonly (PendingSchedule | null)[];
+  readonly resentJobs: readonly (PendingSchedule | null)[];
 }
 
-/** Without a query, `basis` is set, unless the broker's feature level is too low for a reconciliation. */
+/** Without a query, `basis` is set. */
 export type ComparisonOutcome =
   | { readonly done: true; readonly basis: BrokerBasis | null; readonly answers: BrokerAnswers | null }
   | { readonly done: false; readonly why: 'no-leader'; readonly reason: string };

@@ -82,7 +82,7 @@ const interrupted: Failure = {
 const noMaster: Failure = {
   done: false,
   why: 'no-leader',
-  reason: `no master that supports imports has answered: ${notImported}; \`lockstep status\` shows the master and its version`,
+  reason: `no master has answered: ${notImported}; \`lockstep status\` shows the master`,
 };
 const unknown: Failure = {
   done: false,

@@ -141,21 +141,10 @@ export class QueueService {
   async contents(queue: string, through: number | null = null): Promise<QueueContents | null> {
     const { requests, clock } = this.#ports;
     for (let attempts = 1; ; attempts++) {
-      const { reply, failure } = await requests.measureQueue.ask({ queue, through });
-      const contents = reply ?? (failure === 'declined' ? await this.#estimateContents(queue) : null);
-      if (contents !== null || attempts === attemptsMax) return contents;
+      const { reply } = await requests.measureQueue.ask({ queue, through });
+      if (reply !== undefined || attempts === attemptsMax) return reply ?? null;
       await sleep(clock, retryMs);
     }
-  }
-
-  /** A master of version 0.10.0 only has the totals of a queue. They include all messages up to its earlier position. */
-  async #estimateContents(queue: string): Promise<QueueContents | null> {
-    const { requests } = this.#ports;
-    const { reply: through } = await requests.appliedPosition.ask();
-    const { reply: view } = await requests.describeQueue.ask(queue);
-    if (through === undefined || view === undefined) return null;
-    const { ready, unsettled, bytes, depth } = view === 'none' ? { ready: 0, unsettled: 0, bytes: 0, depth: 0 } : view;
-    return { through, ready, freedBytes: Math.round((bytes * ready) / (depth || 1)), held: unsettled, newer: 0 };
   }
 
   /** Returns why a queue still collects topics after its deletion; null: it does not, or this is another request. */
@@ -215,10 +204,6 @@ export class QueueService {
     for (let attempts = 1; ;) {
       const asked = await this.#ports.requests.changeQueue.ask({ order, cursor });
       const step: QueueAdminStep | undefined = asked.reply;
-      if (asked.failure === 'declined' && 'id' in order && attempts === attemptsMax) {
-        const reason = 'the master does not change single messages: upgrade it, or transfer mastership to a newer node';
-        return { done: false, why: 'refused', reason, messages };
-      }
       if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
       if (step !== undefined && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;

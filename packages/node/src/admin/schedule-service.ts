@@ -29,7 +29,7 @@ const pollMs = 20;
 const notMaster: ScheduleOutcome = {
   done: false,
   why: 'no-leader',
-  reason: 'no master that can delete schedules has answered: check the master and its version with `lockstep status`',
+  reason: 'no master has answered: check the broker with `lockstep status`',
 };
 
 /** Lists the schedules as this node knows them, and lets the master delete schedules. */

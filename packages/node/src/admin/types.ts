@@ -43,7 +43,7 @@ export type QueueAdminRequest =
       readonly confirmed?: ConfirmedLoss;
     };
 
-/** Returns one dead letter to its original queue, or deletes one message. Earlier versions decline these types. */
+/** Returns one dead letter to its original queue, or deletes one message. */
 export interface MessageRequest {
   readonly type: 'retry-message' | 'delete-message';
   readonly queue: string;
@@ -117,7 +117,7 @@ export interface UnknownQueue {
 export interface CloseRequest {
   /** Id of the session. */
   readonly close: string;
-  /** Also drops the cached logins of this user, or with null of all users. Earlier versions ignore it. */
+  /** Also drops the cached logins of this user, or with null of all users. */
   readonly forget?: string | null;
 }
 
@@ -205,12 +205,12 @@ export type RulesChange = readonly [before: readonly DestinationRule[], after: r
 /** A revision without its document. */
 export type SettingsChange = Omit<SettingsRevision, 'document'>;
 
-/** A revision with the virtual hosts that it adds and removes. Removed hosts need the feature `removingHosts`. */
+/** A revision with the virtual hosts that it adds and removes. */
 export interface NewRevision extends SettingsRevision {
   readonly addedHosts?: readonly string[];
   readonly removedHosts?: readonly string[];
   /** The master refuses the revision if one of `removedHosts` has messages. */
   readonly keepsMessages?: boolean;
-  /** The master refuses the revision if it would remove more messages. Versions before 0.11 ignore this field. */
+  /** The master refuses the revision if it would remove more messages. */
   readonly acceptedLoss?: SettingsLoss;
 }

@@ -186,7 +186,7 @@ export class BrokerNode implements RunningNode {
       transferMastership: (to) => this.#transferMastership(to),
     });
     this.#services.requests.closeReplaced.serve((key) => this.#clients.jmsReconnects.closeHere(key));
-    this.appliedSettings.begin(() => this.log.status);
+    this.appliedSettings.begin(this.log.status);
     if (options.alarms !== undefined) {
       this.#services.alarms.start();
       this.#services.history.start();

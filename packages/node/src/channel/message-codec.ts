@@ -112,7 +112,7 @@ const groups = list<SettlementGroup>({
 
 const branchOrder = struct<BranchOrder>({ action: oneOf(branchActions), host: text, login: text, xid: text });
 
-/** From feature level 11 on, this field can end a `commit`. */
+/** This field can end a `commit`. */
 const branch: FrameField<BranchOrder | undefined> = {
   write: (out, order) => order && branchOrder.write(out, order),
   read: (frame) => (frame.isComplete ? undefined : branchOrder.read(frame)),
@@ -187,7 +187,7 @@ function consumerRequest<Rest>(
   };
 }
 
-/** An empty list follows the positions, because version 0.10.0 reads a second list there. */
+/** An empty list follows the positions, because version 0.11.0 reads a second list there. */
 const held: FrameField<readonly number[]> = {
   write(out, positions) {
     numbers.write(out, positions);

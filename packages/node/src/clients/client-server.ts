@@ -126,7 +126,6 @@ export class ClientServer {
     this.#restrictedUsers = new RestrictedUsers(clock, log);
     this.jmsReconnects = new JmsReconnects({ runner: parts.runner, requests: parts.requests, log });
     this.#openWire = new OpenWireClients(options, {
-      runner: parts.runner,
       reconnects: this.jmsReconnects,
       takesClients: () => this.#takesClients && !this.#isClosed,
       budget: this.budget,

@@ -24,7 +24,6 @@ export function speaksStomp({ kind }: ListenerGroup): boolean {
   return listenerProtocols[kind].protocol !== 'openwire';
 }
 
-/** Versions before 0.10.0 ignore a URI with this mark. */
 function networkMark(network: string | undefined): string {
   return network === undefined ? '' : `${network}=`;
 }

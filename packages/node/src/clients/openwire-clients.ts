@@ -10,10 +10,8 @@ import { listenerProtocols } from '../assembly/node-options.ts';
 import type { JmsReconnects } from './jms-reconnects.ts';
 import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { BoundListener } from '../assembly/running-node.ts';
-import type { BrokerRunner } from '../runner/broker-runner.ts';
 
 interface OpenWireParts extends Pick<OpenWireOptions, 'budget' | 'heartBeatTimers'> {
-  readonly runner: Pick<BrokerRunner, 'hasFeature'>;
   readonly listeners: () => readonly BoundListener[];
   readonly reconnects: JmsReconnects;
   /** False: the node has begun to close its clients' connections. */
@@ -61,11 +59,10 @@ export class OpenWireClients {
   /** Returns a connection that speaks STOMP. `serving`: the `StompConnection` that has it at present. */
   #translate(connection: Connection, serving: () => StompConnection): OpenWireConnection {
     const { broker, node, version, limits, clock, log } = this.#options;
-    const { budget, heartBeatTimers, runner } = this.#parts;
+    const { budget, heartBeatTimers } = this.#parts;
     return new OpenWireConnection(connection, {
       ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
       resourceId: `${broker}:${node}:${++this.#connections}`,
-      hasPlainReplyAddresses: () => runner.hasFeature('plainReplyAddresses'),
       adviceFor: (protocol) =>
         protocol === 'tls' ? 'it has no TLS, which needs a listener `openwires`' : this.#adviceFor(protocol),
     });

@@ -191,11 +191,8 @@ export class Explainer {
 
   async #askMaster(subject: Subject): Promise<Explanation | undefined> {
     const { explain, explainCopy } = this.#ports.requests;
-    if (subject.kind === 'message' && subject.position !== null && subject.queue !== undefined) {
-      const { reply, failure } = await explainCopy.ask({ position: subject.position, queue: subject.queue });
-      // A master of version 0.10.0 declines, and can only explain the first copy that it finds.
-      if (failure !== 'declined') return reply;
-    }
+    if (subject.kind === 'message' && subject.position !== null && subject.queue !== undefined)
+      return (await explainCopy.ask({ position: subject.position, queue: subject.queue })).reply;
     return (await explain.ask(subject.name)).reply;
   }
 
@@ -396,7 +393,8 @@ export class Explainer {
     const heldUpBy = broker.edge.isAccepting ? memoryWait() : broker.edge.blockedReason;
     const { waitsForApply } = broker.edge;
     const progress = { applied: broker.replica.applied, waitsForApply, standsStill: isStalled() };
-    return { node, ...progress, waiting: waiting(), heldUpBy, clients: clients(), total: 0, subscriptions: [] };
+    const nothing = { total: 0, subscriptions: [], drops: [] };
+    return { node, ...progress, waiting: waiting(), heldUpBy, clients: clients(), ...nothing };
   }
 
   #withClient(subscription: SubscriptionDetails): NodeSubscription {

@@ -114,10 +114,7 @@ export function forwardReasons(queue: string, dispatch: DispatchDetails, input: 
   return [{ code: 'far-consumers-lost', text, link, broker }, ...linkReasons(queue, dispatch, input)];
 }
 
-/**
- * Returns the reason `link-down` without the link's last error. The error is cut out of the finished text, because the
- * reason may come from a master of an older version.
- */
+/** Returns the reason `link-down` without the link's last error. The master has sent it as a finished text. */
 export function withoutLinkError(reason: Reason): Reason {
   const start = reason.text.indexOf(': ', `link ${String(reason['link'])}`.length);
   return start === -1 ? reason : { ...reason, text: reason.text.slice(0, start) + beyondLink };

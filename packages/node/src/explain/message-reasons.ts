@@ -22,7 +22,7 @@ export const lostConnectionsRemedy =
 /** Maximum number of reasons about jobs that run alone. */
 const aloneMax = 20;
 
-function lostConnectionsReasons({ position, count, lostConnections = 0, holder }: MessageDetails): readonly Reason[] {
+function lostConnectionsReasons({ position, count, lostConnections, holder }: MessageDetails): readonly Reason[] {
   if (lostConnections === 0) return [];
   const alone = holder?.consumer?.runsAlone === position ? ', so it runs alone at its worker' : '';
   const text = `${lostConnections} of its ${formatQuantity(count, 'counted delivery', 'counted deliveries')} ended with a lost connection, not with a NACK${alone}. If the message does not crash its consumers, ${lostConnectionsRemedy}`;
@@ -58,7 +58,7 @@ export function departureReasons({ transfers }: DepartedMessage): readonly Reaso
   return transfers.map(({ link, broker, id }) => {
     const remoteId =
       id === null
-        ? 'its id there is unknown: the link is down, or that broker is not Lockstep, is an older version, or no longer knows it'
+        ? 'its id there is unknown: the link is down, or that broker is not Lockstep or no longer knows it'
         : `its id there is ${id}: ask broker ${broker} with \`lockstep explain ${id}\``;
     return {
       code: 'left',

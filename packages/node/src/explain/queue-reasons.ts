@@ -182,7 +182,7 @@ export function pausedReason({ name, paused, depth }: QueueDetails): readonly Re
  * leaving, and a delayed message counts as arriving when it becomes due.
  */
 function flowOf(queue: QueueWithTrend, consumers: readonly ConsumerDetails[]): QueueFlow {
-  const { growth, delayedPerSecond = 0, consumedPerSecond: outPerSecond = queue.outPerSecond } = queue;
+  const { growth, delayedPerSecond = 0, consumedPerSecond: outPerSecond } = queue;
   const inPerSecond = Math.max(0, queue.inPerSecond - delayedPerSecond);
   const held = consumers.reduce((sum, { messages }) => sum + messages, 0);
   const flow = { inPerSecond, outPerSecond, consumers: consumers.length, held };
@@ -346,7 +346,7 @@ function slowReasons({ consumers }: DispatchDetails, input: ExplainInput): reado
 }
 
 function idleReason(queue: QueueWithTrend, dispatch: DispatchDetails): Reason {
-  const { ready, consumers, expired = 0 } = dispatch;
+  const { ready, consumers, expired } = dispatch;
   const { name, depth, inPerSecond, outPerSecond } = queue;
   const consumerText = formatQuantity(consumers.length, 'consumer');
   const flow = flowOf(queue, consumers);
@@ -439,7 +439,7 @@ const causes: Readonly<Record<string, string>> = {
   'queue-full': 'sent while the queue was full',
 };
 
-function formatCause({ reason, messages, afterLostConnections: lost = 0 }: DeadLetterCounts['counts'][number]): string {
+function formatCause({ reason, messages, afterLostConnections: lost }: DeadLetterCounts['counts'][number]): string {
   const cause = causes[reason] ?? reason;
   if (reason !== 'max-deliveries' || lost === 0) return cause;
   const which = lost === messages ? '' : `for ${lost} of them, `;

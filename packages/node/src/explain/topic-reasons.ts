@@ -99,7 +99,7 @@ export function subscriberReasons(
 
 /** One reason for each cause. The topics of a pattern are added up. */
 function missedReasons(name: string, { nodes, nowMs }: ExplainInput): readonly Reason[] {
-  const drops = nodes.flatMap((view) => view.drops ?? []).map((one) => ({ ...one, topic: name }));
+  const drops = nodes.flatMap((view) => view.drops).map((one) => ({ ...one, topic: name }));
   return mergeTopicDrops(drops).map(({ reason, cause, messages, lastMs, text: why }) => {
     const text = `subscribers missed ${formatQuantity(messages, 'message')} (${reason}), the latest ${formatDuration(nowMs - lastMs)} ago: ${why}`;
     return { code: 'missed', text, reason, cause, messages, lastMs };

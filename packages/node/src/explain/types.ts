@@ -106,7 +106,7 @@ export interface NodeSubscription {
   readonly droppedMessages: number;
   /** Bytes that were written for the client and that it has not received. */
   readonly unsentBytes: number;
-  /** How long the client's next message has waited for the node's `OutputPool`. Absent: none waits, or the node is older. */
+  /** How long the client's next message has waited for the node's `OutputPool`. Absent: none waits. */
   readonly outputWaitMs?: number;
 }
 
@@ -127,8 +127,8 @@ export interface NodeClientsView {
   /** Number of subscriptions of its clients. `subscriptions` lists those with the largest backlog. */
   readonly total: number;
   readonly subscriptions: readonly NodeSubscription[];
-  /** Messages of the topic that the node has dropped; absent in the answers of older nodes. */
-  readonly drops?: readonly TopicDropView[];
+  /** Messages of the topic that the node has dropped. */
+  readonly drops: readonly TopicDropView[];
 }
 
 /** The subscriptions of some nodes. */

@@ -10,13 +10,11 @@ import { describeBroker, noForwardQueues } from './link-views.ts';
 import type { BacklogTarget, BrokerInHost, DiscardOutcome, HandOverOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 
-const checkMaster = 'check the master with `lockstep status`, and its version with `lockstep members`';
-
-const noLeader: DiscardOutcome = {
+const noLeader = {
   done: false,
   why: 'no-leader',
-  reason: `no master that can delete these messages has answered: ${checkMaster}`,
-};
+  reason: 'no master has answered: check the broker with `lockstep status`',
+} as const;
 
 /** The answer while the log lacks the entry that the master writes when its links first open (`hasForwardQueues`). */
 const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForwardQueues };
@@ -80,20 +78,18 @@ export class BacklogService {
    * the operator has confirmed: if more wait, nothing is deleted.
    */
   async discard(broker: string, host: string = defaultHost, messagesMax?: number): Promise<DiscardOutcome> {
-    const target = messagesMax === undefined ? toTarget(broker, host) : { broker, host, messagesMax };
+    const target = { broker, host, ...(messagesMax !== undefined && { messagesMax }) };
     return (await this.#node.requests.discardBacklog.ask(target)).reply ?? noLeader;
   }
 
   /** Gives a broker that has lost its data the kept messages that it durably wants now. */
   async handOver(broker: string, host: string = defaultHost): Promise<HandOverOutcome> {
-    const reason = `no master that can hand messages over has answered: ${checkMaster}`;
-    const { reply } = await this.#node.requests.handOverBacklog.ask(toTarget(broker, host));
-    return reply ?? { done: false, why: 'no-leader', reason };
+    return (await this.#node.requests.handOverBacklog.ask({ broker, host })).reply ?? noLeader;
   }
 
   /** Deletes only the messages that are too large to reach the broker. */
   async discardOversized(broker: string, host: string = defaultHost): Promise<DiscardOutcome> {
-    return (await this.#node.requests.discardOversized.ask(toTarget(broker, host))).reply ?? noLeader;
+    return (await this.#node.requests.discardOversized.ask({ broker, host })).reply ?? noLeader;
   }
 
   /** The work of counting is spread over turns of the event loop. */
@@ -169,10 +165,6 @@ export class BacklogService {
 }
 
 type Target = Exclude<BacklogTarget, string>;
-
-function toTarget(broker: string, host: string): BacklogTarget {
-  return host === defaultHost ? broker : { broker, host };
-}
 
 function fromTarget(target: BacklogTarget): Target {
   return typeof target === 'string' ? { broker: target, host: defaultHost } : target;

@@ -1,5 +1,5 @@
 import type { LinkView } from '@lockstep/api';
-import { featureLevels, isIncomingLink } from '@lockstep/core';
+import { isIncomingLink } from '@lockstep/core';
 import type { LinkDetails, LinkRefusal } from '@lockstep/core';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
@@ -14,7 +14,6 @@ import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
 const logIsBusy: LinkOutcome = { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
-const forgottenPause = `a restart resumes the link, because the broker stores pauses only from feature level ${featureLevels.pausedLinks} on: pause it again after the upgrade`;
 
 /**
  * Lets operators inspect and control links at any node. The master answers.
@@ -22,11 +21,8 @@ const forgottenPause = `a restart resumes the link, because the broker stores pa
  * They can pause and resume a link, and *release* one that is down: the messages that wait for its answer then return
  * to their queues.
  *
- * A pause is an entry of the log. While some member is too old for that entry, which the log's *feature level* shows,
- * each member keeps the pause in its memory instead.
- *
- * `requests.X.ask` sends a request, and has no `reply` if nobody answers. `requests.X.serve` sets the function that
- * answers it. `noteLinkCommand` goes to one member, a node of this broker, and the other requests go to the master.
+ * `requests.X.ask` sends a request to the master, and has no `reply` if none answers. `requests.X.serve` sets the
+ * function that answers there.
  */
 export class LinkService {
   readonly #node: LinkedNode;
@@ -41,7 +37,6 @@ export class LinkService {
     this.#connector = connector;
     node.requests.listLinks.serve(() => this.#withFurtherLinks());
     node.requests.commandLink.serve((order) => this.#executeAsMaster(order));
-    node.requests.noteLinkCommand.serve((order) => this.#applyPause(order));
   }
 
   /**
@@ -98,22 +93,9 @@ export class LinkService {
     return (await this.#node.requests.listLinks.ask()).reply ?? null;
   }
 
-  /**
-   * Has the master execute the command. That is all for a failure, a release, and a pause that the log stores. Any
-   * other pause, and each resume, then also goes to the memory of every member that is alive.
-   */
+  /** Has the master execute the command. */
   async execute(order: LinkCommandRequest): Promise<LinkOutcome> {
-    const { options, log, requests } = this.#node;
-    const outcome = (await requests.commandLink.ask(order)).reply ?? noLeader;
-    if (!outcome.done || order.type === 'release') return outcome;
-    const isStored = log.level >= featureLevels.pausedLinks;
-    if (isStored && order.type === 'pause') return outcome;
-    // Without the log, every member must be told, because any member may become the master. A pause can be older than
-    // the feature level, so its end is always told.
-    const others = log.status.members.filter(({ id, alive }) => id !== options.node && alive);
-    await Promise.all(others.map(({ id }) => requests.noteLinkCommand.ask(id, order)));
-    this.#applyPause(order);
-    return order.type === 'pause' ? { done: true, warning: forgottenPause } : outcome;
+    return (await this.#node.requests.commandLink.ask(order)).reply ?? noLeader;
   }
 
   /** Adds to each link the `further` ones: the links between other brokers behind it. */
@@ -153,25 +135,16 @@ export class LinkService {
     return logIsBusy;
   }
 
-  /** Writes the pause or its end to the log, or only to this node's memory while the feature level is too low. */
-  async #changePause(order: LinkCommandRequest): Promise<LinkOutcome> {
-    const { log, work } = this.#node;
-    if (log.level < featureLevels.pausedLinks) return this.#applyPause(order);
-    const result = await work.proposeAndWait((admin) => admin.pauseLink(order.link, order.type === 'pause'));
+  /** Writes the pause or its end to the log. */
+  async #changePause({ type, link }: LinkCommandRequest): Promise<LinkOutcome> {
+    const result = await this.#node.work.proposeAndWait((admin) => admin.pauseLink(link, type === 'pause'));
     // A number means that the entry is applied. Anything else describes a failure.
     if (typeof result !== 'number') {
       const reason = 'the change was not committed in time and may still take effect: check the link and try again';
       return { done: false, why: 'unknown', reason };
     }
-    // The log now says whether the link is paused. So `false` is right for a pause too: it only clears an older pause
-    // in this node's memory. The call also makes the link take its state from the log at once.
-    this.#links.pauseInMemory(order.link, false);
-    return { done: true };
-  }
-
-  /** Pauses or resumes the link in this node's memory only. */
-  #applyPause({ type, link }: LinkCommandRequest): LinkOutcome {
-    if (type !== 'release') this.#links.pauseInMemory(link, type === 'pause');
+    // The link is then in its new state when the operator gets the answer.
+    this.#links.followPauses();
     return { done: true };
   }
 }

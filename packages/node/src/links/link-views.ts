@@ -62,8 +62,8 @@ export function brokerArguments({ broker, localHost = defaultHost }: BrokerInHos
 }
 
 /**
- * The subject of an operator's command for a backlog. A bare id means the default host. A master of 0.10.0 knows only
- * that form, and declines the other. `messagesMax`: the operator has confirmed the loss of this many messages.
+ * The subject of an operator's command for a backlog. A bare id means the default host, and only nodes of 0.11.0 send
+ * one. `messagesMax`: the operator has confirmed the loss of this many messages.
  */
 export type BacklogTarget = string | { readonly broker: string; readonly host: string; readonly messagesMax?: number };
 

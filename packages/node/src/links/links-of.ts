@@ -1,6 +1,6 @@
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
-import { absentLinks, featureLevels, MasterLinks } from '@lockstep/core';
+import { absentLinks, MasterLinks } from '@lockstep/core';
 import type { LocalStore } from '@lockstep/federation';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
@@ -118,17 +118,14 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   };
 }
 
-function createKeeper(
-  { options, broker, log, work }: LinkedNode,
-  dial: LinkConnectorPorts['dial'],
-): SubscriptionKeeper {
+function createKeeper({ options, broker, work }: LinkedNode, dial: LinkConnectorPorts['dial']): SubscriptionKeeper {
   const { clock } = options;
   return new SubscriptionKeeper(options.links?.settings ?? [], {
     broker: options.broker,
     clock,
     random: options.random.fork('kept subscriptions'),
     logger: options.log,
-    records: () => (log.level < featureLevels.keptSubscriptions ? null : broker.replica.state.links.keptSubscriptions),
+    records: () => broker.replica.state.links.keptSubscriptions,
     // A number means that the entry is applied.
     record: async (one) => typeof (await work.proposeAndWait((admin) => admin.keepSubscription(one))) === 'number',
     delete: (link, subscription) => deleteSubscription(link, subscription, { dial, clock }),

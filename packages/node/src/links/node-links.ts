@@ -58,7 +58,7 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
   /**
-   * The links that the log has paused. The set is replaced at each change, so `#followPauses` compares only its
+   * The links that the log has paused. The set is replaced at each change, so `followPauses` compares only its
    * identity.
    */
   readonly pausedLinks: () => ReadonlySet<string>;
@@ -106,13 +106,8 @@ export class NodeLinks implements ConnectionPort {
   /** Logs the links that go up or down. `scheduleCheck` makes the next `logChanges` look for them. */
   readonly #logger: LinkLogger;
   #settings: ReadonlyMap<string, LinkSettings>;
-  /** The result of `pausedLinks` at the last `#followPauses`. */
+  /** The result of `pausedLinks` at the last `followPauses`. */
   #paused: ReadonlySet<string> = new Set();
-  /**
-   * The state has pauses only once all members support them (feature level 11). Until then, every member keeps them
-   * here, until its process ends.
-   */
-  readonly #pausedInMemory = new Set<string>();
   /**
    * Asks other brokers, for operators, which id a transferred message has there, and answers their questions. It asks
    * over a link only between `handleHello` and `handleDisconnect`.
@@ -349,7 +344,7 @@ export class NodeLinks implements ConnectionPort {
     }
     if (this.#links === null && this.hasWork) this.#openLinks();
     if (this.#links === null) return;
-    this.#followPauses();
+    this.followPauses();
     this.#links.processTurn();
     for (const connection of this.#connections.values()) connection.flush();
     this.#logger.logChanges(this.#links);
@@ -376,14 +371,8 @@ export class NodeLinks implements ConnectionPort {
     this.#ports.keeper.end();
   }
 
-  /** Pauses or resumes a link without the log. Call it on every member, because any of them may become the master. */
-  pauseInMemory(name: string, paused: boolean): void {
-    if (paused) this.#pausedInMemory.add(name);
-    else this.#pausedInMemory.delete(name);
-    this.#reportPause(name);
-  }
-
-  #followPauses(): void {
+  /** Pauses and resumes the links whose state in the log has changed. Each `flush` does this too. */
+  followPauses(): void {
     const before = this.#paused;
     const now = this.#ports.pausedLinks();
     if (before === now) return;
@@ -392,7 +381,7 @@ export class NodeLinks implements ConnectionPort {
   }
 
   #isPaused(name: string): boolean {
-    return this.#ports.pausedLinks().has(name) || this.#pausedInMemory.has(name);
+    return this.#ports.pausedLinks().has(name);
   }
 
   #reportPause(name: string): void {

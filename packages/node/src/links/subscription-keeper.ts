@@ -22,8 +22,8 @@ export interface SubscriptionKeeperPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** The committed records by name, the oldest first; null: the feature level allows none. */
-  readonly records: () => ReadonlyMap<string, KeptSubscription> | null;
+  /** The committed records by name, the oldest first. */
+  readonly records: () => ReadonlyMap<string, KeptSubscription>;
   /** Resolves with true when the record is committed. */
   readonly record: (subscription: KeptSubscription) => Promise<boolean>;
   /** Deletes the subscription at the link's broker. Resolves with the error, or null. */
@@ -110,9 +110,8 @@ export class SubscriptionKeeper {
     this.#timer.cancel();
   }
 
-  /** The link's subscriptions that are kept, the oldest first; null: the feature level allows none. */
-  recordedFor(link: string): readonly DurableSubscription[] | null {
-    if (this.#ports.records() === null) return null;
+  /** The link's subscriptions that are kept, the oldest first. */
+  recordedFor(link: string): readonly DurableSubscription[] {
     return this.#records.filter((one) => one.link === link && one.state === 'kept');
   }
 
@@ -134,7 +133,7 @@ export class SubscriptionKeeper {
   }
 
   get #records(): readonly KeptSubscription[] {
-    return [...(this.#ports.records()?.values() ?? [])];
+    return [...this.#ports.records().values()];
   }
 
   /** The new address may lead to the same broker, where deleting the subscriptions would lose their messages. */
@@ -173,7 +172,6 @@ export class SubscriptionKeeper {
   async #recordChanges(): Promise<void> {
     const changes = this.#findChanges();
     if (changes.length === 0) return;
-    if (this.#ports.records() === null) return this.#timer.schedule(recordRetryMs);
     this.#isRecording = true;
     // A change that is not confirmed may still be committed, so its repetition has the same name.
     let pending = changes;
@@ -183,7 +181,7 @@ export class SubscriptionKeeper {
       if (pending.length > 0) await sleep(this.#ports.clock, recordRetryMs);
     }
     this.#isRecording = false;
-    for (const [link, { onRecorded }] of this.#wishes) onRecorded(this.recordedFor(link) ?? []);
+    for (const [link, { onRecorded }] of this.#wishes) onRecorded(this.recordedFor(link));
     this.#review();
   }
 

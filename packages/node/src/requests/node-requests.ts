@@ -196,7 +196,7 @@ export class NodeRequests extends RequestRouter {
     arrayOf(check.isNodeEffects),
     previewMs,
   );
-  /** For versions without `previewSettings`. */
+  /** For a master whose answer to `previewSettings` is missing. */
   readonly forecastLosses: MasterRequest<[admin.RulesChange], LossForecast> = this.toMaster(
     valueAt('forecast', check.isRulesChange),
     check.isForecast,
@@ -209,11 +209,6 @@ export class NodeRequests extends RequestRouter {
     arrayOf(check.isLinkView),
   );
   readonly commandLink: MasterRequest<[LinkCommandRequest], LinkOutcome> = this.toMaster(
-    valueAt('links', check.isLinkCommand),
-    check.isLinkOutcome,
-  );
-  /** Tells a node that the master has paused or resumed a link. */
-  readonly noteLinkCommand: NodeRequest<[LinkCommandRequest], LinkOutcome> = this.toNode(
     valueAt('links', check.isLinkCommand),
     check.isLinkOutcome,
   );

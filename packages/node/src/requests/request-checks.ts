@@ -341,7 +341,7 @@ export const isFigures: JsonCheck<NodeFiguresReply> = withSomeFields<NodeFigures
   messages: isNumber,
   bytes: isNumber,
   isMaster: isFlag,
-  version: orAbsent(isText),
+  version: isText,
 });
 export const isNodeDetails: JsonCheck<NodeDetails> = withSomeFields<NodeDetails>({
   node: isNodeId,
@@ -377,7 +377,7 @@ export const isClientsView: JsonCheck<NodeClientsView> = withSomeFields<NodeClie
   subscriptions: arrayOf(
     withSomeFields<NodeSubscription>({ session: isText, unsentBytes: isNumber, ...waitingFields }),
   ),
-  drops: orAbsent(arrayOf(isTopicDrop)),
+  drops: arrayOf(isTopicDrop),
 });
 export const isDepartures: JsonCheck<Departures> = withFields({
   links: arrayOf(

@@ -8,7 +8,6 @@ import type {
   DestinationSendStatus,
   Request,
   SessionEndpoint,
-  Feature,
 } from '@lockstep/core';
 import { TurnList } from '@lockstep/kernel';
 import type { InputScheduler, LogPosition, NodeId, SessionId, TurnTask } from '@lockstep/kernel';
@@ -237,14 +236,13 @@ export class BrokerRunner implements BrokerPort {
     this.#broker.replica.separateDurablesOf(queue);
   readonly findTemporary: BrokerPort['findTemporary'] = (destination, login) =>
     this.#broker.replica.findTemporary(destination, login);
-  readonly hasFeature = (feature: Feature): boolean => this.#broker.edge.hasFeature(feature);
 
   get isAtMaster(): boolean {
     return this.#masterConnection.isHere && this.#broker.edge.isAccepted;
   }
 
   get branches(): BrokerPort['branches'] {
-    return this.hasFeature('preparedBranches') ? this.#broker.replica.branches : null;
+    return this.#broker.replica.branches;
   }
 
   needsLiteralName(destination: string): boolean {

@@ -26,8 +26,7 @@ export interface SettingsCheck {
 export interface SettingsFollower {
   /** Called before the node serves a client under the revision. Must not throw. */
   putInForce(revision: SettingsRevision): void;
-  /** `level`: the feature level in use. */
-  check(document: string, level: number): SettingsCheck;
+  check(document: string): SettingsCheck;
   /** Returns what `putInForce` would use; null: the document is not valid at this node. */
   propose(document: string): ProposedSettings | null;
 }
@@ -82,7 +81,6 @@ export class AppliedSettings {
   readonly #options: Pick<BrokerNodeOptions, 'node' | 'clock' | 'disk' | 'log' | 'cluster'>;
   readonly #broker: Pick<Broker, 'replica' | 'master' | 'mastershipNumber'>;
   readonly #run: string;
-  #level: () => number = () => 1;
   #follower: SettingsFollower | null = null;
   #current = noSettings;
   #stored: SettingsRevision | null = null;
@@ -152,9 +150,7 @@ export class AppliedSettings {
    * Call it when the log is open. After an upgrade from a version without settings, the log has entries but the file is
    * missing. The node then knows its settings all the same: there are none.
    */
-  begin(status: () => ReplicatedLogStatus): void {
-    this.#level = () => status().level;
-    const { raft, level } = status();
+  begin({ raft, level }: ReplicatedLogStatus): void {
     if (level < storedFormats.levels['settings']! && (raft?.lastIndex ?? 0) > 0) this.#isKnown = true;
     this.update();
   }
@@ -181,7 +177,7 @@ export class AppliedSettings {
 
   /** Null: nothing follows the settings. */
   check(document: string): SettingsCheck | null {
-    return this.#follower?.check(document, this.#level()) ?? null;
+    return this.#follower?.check(document) ?? null;
   }
 
   /** Null: nothing follows the settings, or they are not valid here. */

@@ -45,7 +45,7 @@ type OriginalKey =
 
 /**
  * An entry of `destinations`: the configured policy for all destinations that match a pattern. Nodes send rules to each
- * other, and an older node sends none of the keys that need a feature which it lacks.
+ * other.
  */
 export interface DestinationRule extends Omit<ConfiguredValues, OriginalKey>, Pick<PolicyValues, OriginalKey> {
   /** A virtual host, or `*` for all; absent: the default one. The names in the rule are plain. */

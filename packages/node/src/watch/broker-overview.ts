@@ -32,10 +32,10 @@ export class BrokerOverview {
     return { messages, bytes, nodes, missing };
   }
 
-  /** The versions of the programs that the nodes run, as far as they report them. */
+  /** The versions of the programs that the nodes run. */
   async versions(): Promise<ReadonlyMap<NodeId, string>> {
     const { items } = await this.#ports.requests.figures.collect();
-    return new Map(items.flatMap(({ node, version }) => (version === undefined ? [] : [[node, version]])));
+    return new Map(items.map(({ node, version }) => [node, version]));
   }
 
   #own(): NodeFiguresReply {

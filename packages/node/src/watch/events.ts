@@ -23,8 +23,8 @@ export interface BrokerFigures extends MessageTotals {
 /** A node's reply to the request `figures`. */
 export interface NodeFiguresReply extends NodeFigures, MessageTotals {
   readonly isMaster: boolean;
-  /** The node's program. Absent in the answers of version 0.1.0. */
-  readonly version?: string;
+  /** The node's program. */
+  readonly version: string;
 }
 
 export interface Rates {

@@ -61,11 +61,11 @@ t.test('a slave lists the clocks of all nodes and has the master set the brokerâ
   broker.isBusy = true;
   t.match(await slave.set({ force: false }), { done: false, why: 'busy' });
   network.replyWith('a', null);
-  t.match(await slave.set({ force: false }), { why: 'no-leader', reason: /if its version is older, upgrade it/ });
+  t.match(await slave.set({ force: false }), { why: 'no-leader', reason: /^no master has answered/ });
   network.master = null;
   t.match(await slave.set({ force: false }), {
     why: 'no-leader',
-    reason: /^no master that can set the time has answered/,
+    reason: /^no master has answered/,
   });
 });
 

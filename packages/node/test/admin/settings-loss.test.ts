@@ -49,7 +49,6 @@ t.test('the master refuses a revision whose loss has grown since the asking node
     },
     broker: { master: { queueAdmin } },
     isMaster: () => true,
-    level: () => Infinity,
     work: { proposeAndWait: async (work: (admin: object) => unknown) => Number(work(queueAdmin) ?? 0) },
     forecastLosses: async () => forecast,
   } as unknown as SettingsServicePorts);

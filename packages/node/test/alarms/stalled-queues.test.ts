@@ -55,6 +55,7 @@ t.test('unreadable messages, and consumers that are outpaced, raise alarms when 
           ...queue(++depth, { ready: depth, consumers: [consumer({ messages: 5 })] }),
           inPerSecond: 20,
           outPerSecond: 10,
+          consumedPerSecond: 10,
         },
   );
   bench.add('/queue/damaged', 1, 0);

@@ -33,6 +33,7 @@ export function dispatch(more: Partial<DispatchDetails> = {}): DispatchDetails {
     nextDueMs: null,
     settling: 0,
     setAside: 0,
+    expired: 0,
     awaited: [],
     consumers: [],
     ...more,
@@ -51,6 +52,8 @@ export function queue(depth: number, more: Partial<DispatchDetails> | null, know
     topic: null,
     inPerSecond: 0,
     outPerSecond: 0,
+    consumedPerSecond: 0,
+    destroyedPerSecond: 0,
     dispatch: more === null ? null : dispatch(more),
   };
 }
@@ -81,6 +84,7 @@ export function view(more: Partial<NodeClientsView> = {}): NodeClientsView {
     clients: 1,
     total: subscriptions.length,
     subscriptions,
+    drops: [],
     ...more,
   };
 }

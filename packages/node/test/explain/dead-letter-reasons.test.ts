@@ -5,8 +5,8 @@ import { queue } from './bench.ts';
 
 t.test('dead letters are reported with their causes, original queues and the command that returns them', (t) => {
   const counts = [
-    { reason: 'max-deliveries', originalDestination: '/queue/orders', messages: 3 },
-    { reason: 'rejected', originalDestination: '/queue/bills', messages: 1 },
+    { reason: 'max-deliveries', originalDestination: '/queue/orders', messages: 3, afterLostConnections: 0 },
+    { reason: 'rejected', originalDestination: '/queue/bills', messages: 1, afterLostConnections: 0 },
   ];
   const [reason] = deadLetterReasons(queue(4, null), { looked: { messages: 4, isAll: true }, counts });
   t.match(reason, { code: 'dead-letters', messages: 4, causes: counts });
@@ -22,9 +22,9 @@ t.test('dead letters are reported with their causes, original queues and the com
 
 t.test('a queue reports its messages that are dead letters elsewhere', (t) => {
   const counts = [
-    { reason: 'rejected', originalDestination: '/queue/orders', messages: 3 },
-    { reason: 'expired', originalDestination: '/queue/orders', messages: 1 },
-    { reason: 'rejected', originalDestination: '/queue/bills', messages: 1 },
+    { reason: 'rejected', originalDestination: '/queue/orders', messages: 3, afterLostConnections: 0 },
+    { reason: 'expired', originalDestination: '/queue/orders', messages: 1, afterLostConnections: 0 },
+    { reason: 'rejected', originalDestination: '/queue/bills', messages: 1, afterLostConnections: 0 },
   ];
   const looked = { messages: 5, isAll: true };
   t.match(diedReasons('/queue/orders', '/queue/DLQ', { looked, counts }), [

@@ -20,7 +20,7 @@ import { codes, consumer, dispatch, facts, nowMs, subscription, view } from './b
 const limit = 16 << 20;
 
 function message(more: Partial<MessageDetails>): MessageDetails {
-  const base = { position: 9 as LogPosition, destination: '/queue/q', size: 100, count: 0 };
+  const base = { position: 9 as LogPosition, destination: '/queue/q', size: 100, count: 0, lostConnections: 0 };
   return { ...base, deadLetter: null, notBeforeMs: 0, group: null, holder: null, bound: null, ...more };
 }
 

@@ -62,7 +62,7 @@ t.test('more consumers are recommended if messages arrive faster than they are a
   const full = { isFull: true, messagesMax: 1, messages: 1 };
   const [waiting, working, holding] = [full, { messages: 1 }, { messages: 9 }].map((more) => [consumer(more)]);
   const at = (depth: number, ready: number, consumers = waiting!): readonly Reason[] =>
-    queueReasons({ ...queue(depth, { ready, consumers }), ...rates }, facts(), null);
+    queueReasons({ ...queue(depth, { ready, consumers }), ...rates, consumedPerSecond: 10 }, facts(), null);
   t.match(at(9, 8), [{ code: 'windows-full', ...rates, text: /start 4 more consumers/ }]);
   t.notMatch(at(9, 8)[0]?.text, /prefetch/);
   t.match(at(9, 8, working), [
@@ -262,7 +262,11 @@ t.test('a consumer is suspected only when it has held a message for long', async
   };
   const normal = [{ code: 'all-held', isNormal: true, text: /This is normal while consumers work$/ }];
   t.match(after(0), normal);
-  t.match(after(900, { inPerSecond: 0.4, outPerSecond: 0.2 }), normal, 'one message is not a backlog');
+  t.match(
+    after(900, { inPerSecond: 0.4, outPerSecond: 0.2, consumedPerSecond: 0.2 }),
+    normal,
+    'one message is not a backlog',
+  );
   t.match(after(10_000), [{ code: 'all-held', isNormal: undefined, text: /If it hangs, stop it/ }]);
 });
 
@@ -270,7 +274,11 @@ t.test('a delayed message counts as arriving when it becomes due', async (t) => 
   const reminders = { ready: 1005, delayed: 1000, nextDueMs: nowMs + 60_000 };
   const reasonsWith = (worker: ReturnType<typeof consumer>, trend: object) => {
     const details = queue(1006, { ...reminders, consumers: [worker] });
-    return queueReasons({ ...details, delayed: 1000, inPerSecond: 3, outPerSecond: 1, ...trend }, facts(), null);
+    return queueReasons(
+      { ...details, delayed: 1000, inPerSecond: 3, outPerSecond: 1, consumedPerSecond: 1, ...trend },
+      facts(),
+      null,
+    );
   };
   const busy = consumer({ messages: 1, isFull: true, longestSinceMs: nowMs });
   t.match(reasonsWith(busy, { delayedPerSecond: 2 })[0], { isNormal: true, text: /^5 messages wait: .*keep up/ });

@@ -85,7 +85,7 @@ class Bench {
       clock,
       demandTurns: new TurnQueue(clock, 1),
       dial,
-      keeper: { recordedFor: () => null, keepTopics() {}, obstacles: [] },
+      keeper: { recordedFor: () => [], keepTopics() {}, obstacles: [] },
       storeOf: () => store,
       now: () => 7,
       checksInvariants: true,

@@ -314,17 +314,6 @@ t.test('the links follow the pauses of the replicated state', async (t) => {
   t.same(bench.calls, ['add north', 'add south', 'south: pause']);
 });
 
-t.test('a link that is paused in memory stays paused when another node becomes the master', async (t) => {
-  const bench = new Bench([link('north')]);
-  bench.links.pauseInMemory('north', true);
-  bench.turn(true);
-  t.same(bench.calls, ['add north', 'north: pause']);
-  bench.turn(false);
-  bench.links.pauseInMemory('north', false);
-  bench.turn(true);
-  t.same(bench.calls, ['add north']);
-});
-
 t.test('a broker that connects before the links of the mastership can open waits for them', async (t) => {
   const bench = new Bench([]);
   const connection = new FakeConnection();

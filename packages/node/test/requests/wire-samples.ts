@@ -15,7 +15,7 @@ type Handler<Name extends keyof NodeRequests> = Parameters<NodeRequests[Name]['s
 const query = { limit: 2, after: null, search: '', sort: 'name', descending: false };
 const queryJson = '{"limit":2,"after":null,"search":"","sort":"name","descending":false}';
 const queue =
-  '"name":"/queue/q","depth":1,"bytes":5,"consumers":0,"unsettled":0,"paused":false,"topic":null,"inPerSecond":0,"outPerSecond":0';
+  '"name":"/queue/q","depth":1,"bytes":5,"consumers":0,"unsettled":0,"paused":false,"topic":null,"inPerSecond":0,"outPerSecond":0,"consumedPerSecond":0,"destroyedPerSecond":0';
 const waiting = '"waitingMessages":0,"waitingBytes":0,"droppedMessages":0';
 const connection =
   '{"id":"b-1","node":"b","client":"10.0.0.1:5000","user":null,"subscriptions":1,"unsettled":0,"unsentBytes":0}';
@@ -182,12 +182,6 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: '{"links":{"type":"release","link":"hub"}}',
     reply: '{"done":true}',
   },
-  noteLinkCommand: {
-    to: 'node',
-    args: [{ type: 'pause', link: 'hub' }],
-    request: '{"links":{"type":"pause","link":"hub"}}',
-    reply: '{"done":true}',
-  },
   listBacklogs: {
     to: 'master',
     args: [],
@@ -229,7 +223,7 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     to: 'node',
     args: ['/topic/t'],
     request: '{"view":"/topic/t"}',
-    reply: `{"node":"b","applied":9,"waitsForApply":false,"standsStill":false,"waiting":{"clients":1,"forMs":5,"closedInMs":null},"heldUpBy":null,"clients":1,"total":1,"subscriptions":[{"session":"b-1","client":null,"consumer":null,"unsettled":0,${waiting},"unsentBytes":0}]}`,
+    reply: `{"node":"b","applied":9,"waitsForApply":false,"standsStill":false,"waiting":{"clients":1,"forMs":5,"closedInMs":null},"heldUpBy":null,"clients":1,"total":1,"subscriptions":[{"session":"b-1","client":null,"consumer":null,"unsettled":0,${waiting},"unsentBytes":0}],"drops":[]}`,
   },
   departures: {
     to: 'node',
@@ -250,7 +244,7 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     args: [],
     request: '{"figures":true}',
     reply:
-      '[{"node":"b","connections":1,"disk":null,"received":2,"delivered":1,"messages":1,"bytes":5,"isMaster":false}]',
+      '[{"node":"b","connections":1,"disk":null,"received":2,"delivered":1,"messages":1,"bytes":5,"isMaster":false,"version":"0.11.0"}]',
   },
   topicRates: {
     to: 'node',

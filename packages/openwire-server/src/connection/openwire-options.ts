@@ -31,8 +31,6 @@ export interface OpenWireOptions {
   readonly log: Logger;
   /** Not called before `Connection.start`. */
   readonly serving: () => ServingConnection;
-  /** Whether every node knows the temporary destinations that clients name as ordinary queues and topics. */
-  readonly hasPlainReplyAddresses: () => boolean;
   /** Says where a client of that protocol must connect, for the log. */
   readonly adviceFor: (protocol: 'stomp' | 'websocket' | 'tls') => string;
 }

@@ -246,7 +246,7 @@ export class OpenWireTranslator {
   }
 
   #open(login: Structure<'ConnectionInfo'>, connected: Frame): void {
-    const { limits, clock, budget, serving, hasPlainReplyAddresses } = this.#options;
+    const { limits, clock, budget, serving } = this.#options;
     const { stomp, client } = this;
     const { isRestricted } = serving();
     const { isFaultTolerant, isReconnect } = login;
@@ -259,7 +259,7 @@ export class OpenWireTranslator {
       onFailed,
     });
     const context = {
-      ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted, hasPlainReplyAddresses },
+      ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted },
       ids: new WireMessageIds(connected.header('session') ?? '', isFaultTolerant),
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),

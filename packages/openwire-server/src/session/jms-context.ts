@@ -22,8 +22,6 @@ export interface JmsContext {
   readonly isFaultTolerant: boolean;
   /** The user is restricted (ADR 0049). */
   readonly isRestricted: boolean;
-  /** See `OpenWireOptions.hasPlainReplyAddresses`. */
-  hasPlainReplyAddresses(): boolean;
   /** The byte limit of the prefetch window that the STOMP session has given a subscription. */
   windowBytesOf(subscription: string): number;
   /** See `ServingConnection.ownChosenNameOf`. */

@@ -68,10 +68,7 @@ export class JmsTemporaries implements TemporaryTranslation {
   }
 
   toJms(name: string): JmsDestination | null {
-    const destination = describe(this.#shownNameOf(name));
-    if (destination === null || this.#watching !== null || this.#context.hasPlainReplyAddresses()) return destination;
-    // The reply may go through a node of 0.10.0. A client without advisories can send to any temporary destination.
-    return jmsDestination(isJmsTopic(destination) ? 'tempTopic' : 'tempQueue', destination.name);
+    return describe(this.#shownNameOf(name));
   }
 
   /** Lets the client send to the `reply-to` of a request that it is about to get, which may overtake the broker's list. */

@@ -5,7 +5,6 @@ import {
   ConfigError,
   documentKeys,
   findPrevailing,
-  findValuesAboveLevel,
   missingSecret,
   readSecret,
 } from '@lockstep/config';
@@ -233,7 +232,7 @@ export class Reloader implements SettingsFollower {
     options.log.info("the broker's settings are in force", { revision, author: author === '' ? null : author });
   }
 
-  check(text: string, level: number): SettingsCheck {
+  check(text: string): SettingsCheck {
     const { settings } = this.#options!;
     const local = this.#local!;
     const document = JSON.parse(text) as SettingsDocument;
@@ -253,12 +252,7 @@ export class Reloader implements SettingsFollower {
         (user) =>
           `${user} would have no virtual host left, and its links would get all destinations of the default host: remove \`link\` from it in the node's file, and reload the node`,
       );
-      return answer([
-        ...released,
-        ...fresh.unprotected,
-        ...fresh.missingSecrets,
-        ...findValuesAboveLevel(document, level),
-      ]);
+      return answer([...released, ...fresh.unprotected, ...fresh.missingSecrets]);
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
       return answer([error.message]);

@@ -210,6 +210,6 @@ t.test("a node refuses settings that take the only virtual host from a link's us
   } as unknown as ReloadOptions);
   const document = JSON.stringify({ permissions, virtualHosts });
   reloader.putInForce({ revision: 1, author: '', document } as never);
-  t.same(reloader.check(document, 7).problems, []);
-  t.match(reloader.check(JSON.stringify({ permissions }), 7).problems, [/lyon would have no virtual host left/]);
+  t.same(reloader.check(document).problems, []);
+  t.match(reloader.check(JSON.stringify({ permissions })).problems, [/lyon would have no virtual host left/]);
 });

@@ -103,12 +103,6 @@ export function unsupportedFeature(command: string, what: string, hint?: string)
   return new FrameError({ code: 'unsupported', message, hint });
 }
 
-/** An ability that the members can use only from a higher feature level on. `problem` names both. */
-export function belowFeatureLevel(command: string, problem: string): FrameError {
-  const hint = 'Upgrade and start all members, and end a hold of the level.';
-  return new FrameError({ code: 'unsupported', message: `${command}: ${problem}`, hint });
-}
-
 /** Why a producer waits. `code` is that of its ERROR if it waits too long. */
 export interface SendObstacle extends BlockedProducer {
   readonly code: 'queue-full' | 'broker-full' | 'unavailable';

@@ -48,8 +48,7 @@ export class ScriptedBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
-  readonly branches = null;
-  hasFeature = (): boolean => true;
+  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
   readonly isAtMaster = false;
   readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;

@@ -140,8 +140,7 @@ export class SessionBench {
   releaseCopies = (): boolean => false;
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;
-  readonly branches = null;
-  hasFeature = (): boolean => true;
+  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
   isAtMaster = false;
   separateDurablesOf = (): readonly string[] => [];
   findTemporary = (): undefined => undefined;

@@ -14,7 +14,7 @@ export const journal = '/queue/journal';
 export const streamDeclaration = ['x-queue-type', 'stream'] as const;
 
 /** After an expired lease, a relay can have two copies of an order, and the ACK of the second one is refused. */
-const expectedErrors = /has lost its message groups|needs feature level 11|waits for the answer to a COMMIT/;
+const expectedErrors = /has lost its message groups|waits for the answer to a COMMIT/;
 
 /** The messages of a branch, each with its id. */
 export function resultsOf(xid: string): readonly (readonly [destination: string, id: string])[] {

@@ -114,9 +114,10 @@ export class Observer {
   /** A link that stays open can be refused at its next CONNECT. */
   async #reconnectLink(): Promise<void> {
     const { scene, pass } = this.#controls;
-    for (const isPaused of [true, false]) {
-      for (const { services } of scene.brokers.flatMap((name) => scene.nodes(name)))
-        if (services.nodeLinks.settingsOf('link') !== undefined) services.nodeLinks.pauseInMemory('link', isPaused);
+    const nodes = scene.brokers.flatMap((name) => scene.nodes(name));
+    const dialing = nodes.find(({ services }) => services.nodeLinks.settingsOf('link') !== undefined);
+    for (const type of ['pause', 'resume'] as const) {
+      void dialing?.services.links.execute({ type, link: 'link' });
       await pass(100);
     }
   }

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { LinkDone, LinkView } from '@lockstep/admin/types';
+import type { LinkView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
@@ -10,7 +10,6 @@ import { Count } from '../../parts/count.tsx';
 import { openDialog } from '../../parts/dialog.tsx';
 import type { DialogOptions } from '../../parts/dialog.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
-import { notify } from '../../parts/notices.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { brokerStatus } from '../../standing.ts';
@@ -48,8 +47,7 @@ function askFor(work: Work, link: LinkView): void {
   openDialog({
     ...options,
     carryOut: async () => {
-      const { value } = await ask<LinkDone>('POST', `api/v1/links/${encodeURIComponent(link.name)}/${work}`, {});
-      if (value.warning !== undefined) notify(`Warning: ${value.warning}`);
+      await ask('POST', `api/v1/links/${encodeURIComponent(link.name)}/${work}`, {});
       return done;
     },
   });

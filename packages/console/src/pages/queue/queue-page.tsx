@@ -39,8 +39,8 @@ const charts = [
     title: 'Messages per second',
     lines: {
       in: (past: Past) => past.inPerSecond,
-      consumed: (past: Past) => past.consumedPerSecond ?? past.outPerSecond,
-      destroyed: (past: Past) => past.destroyedPerSecond ?? 0,
+      consumed: (past: Past) => past.consumedPerSecond,
+      destroyed: (past: Past) => past.destroyedPerSecond,
     },
   },
   { title: 'Number of consumers', lines: { consumers: (past: Past) => past.consumers } },
@@ -149,7 +149,7 @@ function Actions({
 }
 
 function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
-  const { depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond, destroyedPerSecond = 0 } = queue;
+  const { depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond, destroyedPerSecond } = queue;
   const { oldestAgeMs = null, delayed = 0, recentFailures } = queue;
   const growth = inPerSecond - outPerSecond;
   // Only the master knows the consumers.

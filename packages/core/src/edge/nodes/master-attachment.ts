@@ -7,7 +7,6 @@ import { Fifo } from '../../model/fifo.ts';
 import { overloaded } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { EdgeMessage } from '../../protocol/messages.ts';
-import { withCodeOfText } from '../../upgrade/refusal-texts.ts';
 import { isBoundToHiddenTopic } from '../declarations/bound-queue.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import type { EdgeSessions } from '../sessions/edge-sessions.ts';
@@ -230,7 +229,7 @@ export class MasterAttachment {
       case 'interested':
         return answer(this.#parts.topicRequests.take(message.topic), null, effects);
       case 'unbound':
-        return answer(this.#parts.unbindings.take(message.number), withCodeOfText(message.refusal), effects);
+        return answer(this.#parts.unbindings.take(message.number), message.refusal, effects);
       case 'synced':
         return localCopies.handleSynced(message.number, effects);
       case 'revoked':
@@ -242,7 +241,6 @@ export class MasterAttachment {
       case 'contested':
         return consumers.handleContested(message.consumer, effects);
       case 'subscribed':
-        return this.#handleConsumerAnswer({ ...message, refusal: withCodeOfText(message.refusal) }, effects);
       case 'unsubscribed':
         this.#handleConsumerAnswer(message, effects);
     }

@@ -2,7 +2,6 @@ import { defaultHost, durableQueueName, hostOf, inHost, isForwardQueue, isTopic,
 
 import { clientDestination, ownerAttributes } from '../../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
-import { hasFeature } from '../../model/features.ts';
 import { consumerDeclaration } from '../../model/declarations.ts';
 import type { Declaration, DeclaringScope } from '../../model/declarations.ts';
 import { isSameDeclaration, requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
@@ -262,7 +261,7 @@ export class SessionSubscriptions {
     if (options?.owner === undefined) return;
     const { declarations } = this.#parts.state;
     const login = options.owner;
-    const groups = hasFeature(this.#parts.options, 'durableClaims') ? options.ownerGroups?.toSorted() : undefined;
+    const groups = options.ownerGroups?.toSorted();
     const claim: Declaration = { kind: 'durable-owner', queue, login, ...(groups && { groups }) };
     const claims = declarations.ownersOf(queue);
     if (claims.length > 0) {

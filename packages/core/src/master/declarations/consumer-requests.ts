@@ -15,7 +15,6 @@ import type { AttachedNode } from '../nodes/attached-node.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import { durableSubscriptionInUse } from '../../model/refusals.ts';
-import { withKnownCode } from '../../upgrade/refusal-texts.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
@@ -365,7 +364,7 @@ export class ConsumerRequests {
   #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {
     if (refusal === null && attachedNode !== null) this.#context.consumers.subscribe(attachedNode, consumerRequest);
     const { consumer } = consumerRequest;
-    connection.send({ type: 'subscribed', consumer, refusal: withKnownCode(this.#context.options, refusal) });
+    connection.send({ type: 'subscribed', consumer, refusal });
   }
 
   /**
@@ -385,7 +384,7 @@ export class ConsumerRequests {
       changes.remove(existing);
       return false;
     }
-    connection.send({ type: 'unbound', number, refusal: withKnownCode(this.#context.options, refusal) });
+    connection.send({ type: 'unbound', number, refusal });
     return true;
   }
 

@@ -123,7 +123,6 @@ export class DeclaredQueues {
     // The policy makes the queue a stream anyway. Without the permission, the client only cannot choose its limits.
     if (isStreamByPolicy(options, queue)) return isPermitted ? wanted : policyStream(queue);
     if (wanted.isByPolicy)
-      // Version 0.10.0 recognises this refusal by the words "is no stream".
       return streamRefusal('not-found', queue, "it is no stream by the master's policy: give all nodes the same");
     if (!this.#isFree(queue)) return streamRefusal('in-use', queue, inUse);
     if (!isPermitted) return streamRefusal('forbidden', queue, notPermitted);

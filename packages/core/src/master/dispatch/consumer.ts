@@ -82,7 +82,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly window: PrefetchWindow;
   /**
    * How the client works through its messages. The number of its session: one at a time, across all consumers of that
-   * session. `worker`: several at the same time. Undefined: it uses `ack:auto`, or the feature level is below 8.
+   * session. `worker`: several at the same time. Undefined: it uses `ack:auto`.
    */
   readonly client: ConsumerRequest['client'];
   /** The attributes change only for a link's consumer and for a draining consumer: see `ConsumerLine.update`. */

@@ -53,7 +53,7 @@ export function describeDispatch(
   dispatch: QueueDispatch | undefined,
   depth: number,
   timeOf: TimeOf,
-): Omit<DispatchDetails, 'awaited' | 'sinceMs' | 'delayed' | 'nextDueMs'> {
+): Omit<DispatchDetails, 'awaited' | 'sinceMs' | 'expired' | 'delayed' | 'nextDueMs'> {
   if (dispatch === undefined) {
     return { ready: depth, settling: 0, setAside: 0, consumers: [] };
   }

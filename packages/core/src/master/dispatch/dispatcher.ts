@@ -438,7 +438,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   /** Describes the dispatch state of that queue. */
-  describeQueue(destination: string, depth: number): Omit<DispatchDetails, 'awaited' | 'sinceMs'> {
+  describeQueue(destination: string, depth: number): Omit<DispatchDetails, 'awaited' | 'sinceMs' | 'expired'> {
     const details = describeDispatch(this.#dispatches.get(destination), depth, (delivery) =>
       this.#deliveryTimes.timeOf(delivery),
     );

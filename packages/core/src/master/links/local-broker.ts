@@ -4,8 +4,6 @@ import { ownFounding } from '../../links/founding.ts';
 import { nextIncarnation } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { LinkEntry } from '../../model/commands/links.ts';
-import { hasFeature } from '../../model/features.ts';
-import type { Feature } from '../../model/features.ts';
 import type { LinkChanges, ReplicatedLinkState } from '../../state/links/replicated-link-state.ts';
 import type { MasterContext } from '../master-context.ts';
 import { LocalCapacityTracker } from './demand/local-capacity-tracker.ts';
@@ -172,10 +170,6 @@ export class LocalBroker {
    */
   renewIncarnation(known: number): boolean {
     return this.proposer.proposeRenewal(nextIncarnation(known, this.now()));
-  }
-
-  hasFeature(feature: Feature): boolean {
-    return hasFeature(this.#context.options, feature);
   }
 
   /** Proposes an entry about links. False: the log accepts nothing now, and nothing has happened. */

@@ -1,7 +1,6 @@
 import { commandType, commandVersion } from '../../model/commands/format.ts';
 import { repetitionWindowMs, writeIdHashing } from '../../model/commands/id-hashing.ts';
 import type { IdHashing } from '../../model/commands/id-hashing.ts';
-import { hasFeature } from '../../model/features.ts';
 import { hashedIdBytes } from '../../state/limits/costs.ts';
 import type { MasterPorts } from '../master-ports.ts';
 import type { Timekeeping } from '../time/timekeeping.ts';
@@ -24,10 +23,7 @@ export class IdHashKeeper {
     this.#timekeeping = timekeeping;
   }
 
-  /**
-   * No event reports a new feature level, so each turn checks until the hashing is logged.
-   * `ReplicatedState.onRareChange` reports the first hash.
-   */
+  /** `ReplicatedState.onRareChange` reports the first hash. */
   get hasWork(): boolean {
     return !this.#isHashingLogged || this.#needsTimer;
   }
@@ -52,7 +48,6 @@ export class IdHashKeeper {
     const { state, options, proposer } = this.#ports;
     const logged = state.duplicateIds.displaced.hashing;
     if (logged === null && options.hashedIdBytesMax === 0) return true;
-    if (!hasFeature(options, 'hashedIds')) return false;
     const wanted = this.#chooseHashing(logged);
     if (wanted?.earlierByMs === logged?.earlierByMs && wanted?.countMax === logged?.countMax) return true;
     const position = proposer.proposeOne((out) => {

@@ -307,13 +307,13 @@ export class QueueAdmin {
     return through === null ? null : { messages: 0, through };
   }
 
-  /** Pauses a link under any master, or (`on` false) resumes it. Needs the feature `pausedLinks`. */
+  /** Pauses a link under any master, or (`on` false) resumes it. */
   pauseLink(link: string, on: boolean): ProposedAdminWork | null {
     const through = this.#context.proposer.propose([pauseLinkCommand(link, on)]);
     return through === null ? null : { messages: 0, through };
   }
 
-  /** Records a link's durable subscription at another product. Needs the feature `keptSubscriptions`. */
+  /** Records a link's durable subscription at another product. */
   keepSubscription(subscription: KeptSubscription): ProposedAdminWork | null {
     const through = this.#context.proposer.propose([keepSubscriptionCommand(subscription)]);
     return through === null ? null : { messages: 0, through };

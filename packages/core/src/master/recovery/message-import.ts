@@ -7,7 +7,6 @@ import { offsetJumpCommand, streamLossCommand } from '../../model/commands/strea
 import { deadLetterBytesOf } from '../../model/dead-letter-reason.ts';
 import type { Binding, Declaration, DurableClaim } from '../../model/declarations.ts';
 import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.ts';
-import { featureLevels } from '../../model/features.ts';
 import { finalOrder, toRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, PendingSchedule, ReconciliationOrder } from '../../model/recovery.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
@@ -42,7 +41,6 @@ function isStream(wanted: Wanted): wanted is Declaration<'stream'> {
 /** The log that an import writes to: that of a master (`importTargetOf`), or that of a stopped node. */
 export interface ImportTarget {
   readonly state: ReplicatedState;
-  readonly level: () => number;
   readonly now: () => number;
   /** The position of the latest *start entry*. Each mastership and each import begins with one. */
   readonly lastStart: () => number;
@@ -67,7 +65,6 @@ export function importTargetOf(context: MasterContext): ImportTarget {
   const { state, options, starts, proposer, changes, consumers, router } = context;
   return {
     state,
-    level: () => options.featureLevel(),
     now: () => context.now(),
     lastStart: () => starts.last,
     propose: (commands) => proposer.propose(commands),
@@ -185,7 +182,7 @@ export class MessageImport {
       const isForSelf = message.forLinks?.includes(this.#target.state.links.self.broker) === true;
       const ownQueues = isForSelf ? this.#target.route(message) : [];
       if (ownQueues === null) return 'later';
-      this.#command = this.#writer.message(message, ownQueues, this.#target.level() >= featureLevels.importedMarks);
+      this.#command = this.#writer.message(message, ownQueues);
     }
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
     const position = this.#separateOffsets() ? this.#target.propose([this.#command]) : null;
@@ -245,8 +242,7 @@ export class MessageImport {
     // import ends.
     if (known !== undefined && !isRetainedQueue(queue)) return [];
     if (owner === null) return [binding];
-    const keepsClaims = claims.length > 0 && this.#target.level() >= featureLevels.durableClaims;
-    const kept = keepsClaims ? claims : [{ login: owner }];
+    const kept = claims.length > 0 ? claims : [{ login: owner }];
     return [...kept.map((claim) => ({ kind: 'durable-owner' as const, queue, ...claim })), binding];
   }
 

@@ -2,7 +2,6 @@ import type { LogPosition } from '@lockstep/kernel';
 import { commandType, commandVersion } from '../../model/commands/format.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
-import { hasFeature } from '../../model/features.ts';
 import { readMessage, readMessageOrigin } from '../../model/read-message.ts';
 import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
 import { retryLater } from '../schedules/schedule-correction.ts';
@@ -53,9 +52,7 @@ export class ExpiryCorrection {
   }
 
   *steps(step: ExpiryStep): TaskSteps {
-    const { state, options } = this.#context;
-    if (!hasFeature(options, 'shortenedExpiries')) return;
-    for (const { name, list } of [...state.messages.expiringQueues]) {
+    for (const { name, list } of [...this.#context.state.messages.expiringQueues]) {
       for (const priority of [...list.priorities]) {
         for (let from = step.first; from !== Infinity;) {
           const { expiring, next } = this.#find(name, priority, from, step.through);

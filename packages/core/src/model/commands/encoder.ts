@@ -165,7 +165,6 @@ export interface ImportedHistory {
   /** Index of the transaction part that contains the message, from 0. */
   readonly part: number;
   readonly count: number;
-  /** Needs the feature `importedMarks`. */
   readonly isRedelivered?: boolean;
   readonly deadLetter: { readonly reason: string; readonly originalDestination: string } | null;
 }

@@ -59,23 +59,23 @@ export const commandType = {
   rangeStarts: 140,
   /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. */
   forgetIds: 160,
-  /** An operator pauses or resumes a link. Needs feature level 11. */
+  /** An operator pauses or resumes a link. */
   pauseLink: 170,
-  /** The `IdHashing`; without fields, displaced duplicate ids are not kept. Needs feature level 11. */
+  /** The `IdHashing`; without fields, displaced duplicate ids are not kept. */
   idHashing: 190,
-  /** A time and an age: see `HashedIds.forgetOld`. Needs feature level 11. */
+  /** A time and an age: see `HashedIds.forgetOld`. */
   forgetHashedIds: 191,
-  /** A virtual host and a time: see `TransferWriter.reportGap`. It changes no state. Needs feature level 11. */
+  /** A virtual host and a time: see `TransferWriter.reportGap`. It changes no state. */
   linkGap: 192,
-  /** Like `transactionEnd`, after a manager's order for a branch. Only in a sequence. Needs feature level 11. */
+  /** Like `transactionEnd`, after a manager's order for a branch. Only in a sequence. */
   branchEnd: 200,
-  /** An operator's decision about a branch. Needs feature level 11. */
+  /** An operator's decision about a branch. */
   decideBranch: 201,
-  /** A message of a committed branch: its position, that of the message's record, and an `enqueue`. Needs feature level 11. */
+  /** A message of a committed branch: its position, that of the message's record, and an `enqueue`. */
   branchSend: 202,
-  /** A `KeptSubscription`. Needs feature level 11. */
+  /** A `KeptSubscription`. */
   keepSubscription: 210,
-  /** A queue, and for some of its messages the position and an earlier expiry time. Needs feature level 11. */
+  /** A queue, and for some of its messages the position and an earlier expiry time. */
   shortenExpiries: 230,
 } as const;
 

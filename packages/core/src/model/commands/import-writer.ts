@@ -63,14 +63,10 @@ export class ImportWriter {
     return this.#written();
   }
 
-  /**
-   * `ownQueues`: the local queues that get the message if its `forLinks` names the importing broker itself.
-   * `hasMarks`: the log has the feature `importedMarks`. Without it, only a counted delivery can mark a message.
-   */
-  message(message: ImportedMessage, ownQueues: readonly string[] = [], hasMarks = true): Uint8Array {
-    const { queue, topic, originalTopic, timestampMs, deadLetter } = message;
-    const isRedelivered = message.isRedelivered === true && hasMarks;
-    const count = message.isRedelivered === true && !hasMarks ? Math.max(1, message.count) : message.count;
+  /** `ownQueues`: the local queues that get the message if its `forLinks` names the importing broker itself. */
+  message(message: ImportedMessage, ownQueues: readonly string[] = []): Uint8Array {
+    const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
+    const isRedelivered = message.isRedelivered === true;
     const plain = message.forLinks === undefined ? queue : encodeLinksRoute(queue, message.forLinks, ownQueues);
     const direct = originalTopic === undefined ? plain : encodeNotedRoute(queue, originalTopic);
     const part = this.#partCount++;

@@ -43,7 +43,6 @@ const kind = {
   beginForwardQueues: 115,
   route: 116,
   founding: 135,
-  /** This kind and the later ones need feature level 11. */
   keepOwners: 220,
   forgetOwners: 221,
   untoldGap: 222,
@@ -269,7 +268,7 @@ function readBindings(input: ByteReader): readonly QueueBinding[] {
 }
 
 /**
- * An interest with `via` needs the feature `interestPaths`. The destination bypasses the cache of `writeText` and
+ * The destination bypasses the cache of `writeText` and
  * `readText`, because a hub's million destinations would displace the names that recur.
  */
 export function writeInterest(out: ByteWriter, { destination, broker, interest }: InterestChange): void {

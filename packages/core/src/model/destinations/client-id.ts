@@ -26,7 +26,7 @@ export function parseClientDestination(destination: string): string {
 /**
  * Encodes the owner of a client-id as consumer attributes. The owner is written as a selector, because that is an
  * attribute that masters of every version read and keep. The selector filters nothing, since the queue of a client-id
- * has no messages. Nodes of earlier versions send no owner.
+ * has no messages.
  */
 export function ownerAttributes(login: string | undefined): ConsumerAttributes {
   const selector =
@@ -34,9 +34,7 @@ export function ownerAttributes(login: string | undefined): ConsumerAttributes {
   return { ...noConsumerAttributes, selector };
 }
 
-/**
- * Compares two results of `ownerAttributes`. Also true if one of them comes from a node that does not report owners.
- */
+/** Compares two results of `ownerAttributes`. */
 export function isSameOwner(one: ConsumerAttributes, other: ConsumerAttributes): boolean {
-  return one.selector === other.selector || one.selector === '' || other.selector === '';
+  return one.selector === other.selector;
 }

@@ -30,10 +30,7 @@ export const nonPersistentFlag = 0x1_0000;
 /** Added to `counts` for each counted delivery that has ended with a lost connection, up to `deliveriesMax` times. */
 export const lostConnectionUnit = 0x2_0000;
 
-/**
- * Flag in `counts`: like `returnedFlag`, but set only since the message has become a dead letter. Version 0.10.0 takes it
- * for lost connections, which do not matter for a dead letter.
- */
+/** Flag in `counts`: like `returnedFlag`, but set only since the message has become a dead letter. */
 export const returnedDeadFlag = 0x40_00_00_00;
 
 /** Bytes per slot: position, size, count. */

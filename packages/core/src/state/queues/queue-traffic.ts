@@ -30,10 +30,10 @@ export interface TrafficRates {
   readonly inPerSecond: number;
   /** For any reason. */
   readonly outPerSecond: number;
-  /** The part of `outPerSecond` that consumers or links have taken; absent in replies of older nodes. */
-  readonly consumedPerSecond?: number;
-  /** The part for one of the `destroyingReasons`; absent in replies of older nodes. */
-  readonly destroyedPerSecond?: number;
+  /** The part of `outPerSecond` that consumers or links have taken. */
+  readonly consumedPerSecond: number;
+  /** The part for one of the `destroyingReasons`. */
+  readonly destroyedPerSecond: number;
 }
 
 /** Counts one kind of message, in total and in the last two intervals. */

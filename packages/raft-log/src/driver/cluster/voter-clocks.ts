@@ -16,7 +16,7 @@ interface OtherClocks {
 
 /**
  * Knows the wall clocks of the other voters, for the application. Each hello has one, so a new leader knows the clocks
- * of its voters without asking. Versions up to 0.10.0 do not tell theirs.
+ * of its voters without asking.
  */
 export class VoterClocks {
   readonly #context: DriverContext;

@@ -189,7 +189,7 @@ export class OperatorRequests {
     void this.#requests.ask(peer, { type: 'redial', to: this.#context.options.node }, pingMs);
   }
 
-  /** See `FollowerRoom`. Versions up to 0.10.0 refuse the request, and send a snapshot only when their log has moved on. */
+  /** See `FollowerRoom`. */
   askForSnapshot(leader: NodeId): void {
     const { options, storage } = this.#context;
     void this.#requests.ask(leader, { type: 'snapshot', to: options.node, lastIndex: storage.lastIndex }, pingMs);

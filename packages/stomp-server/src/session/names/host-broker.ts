@@ -4,7 +4,6 @@ import type {
   DestinationSendStatus,
   DurableChange,
   DurableRequest,
-  Feature,
   Request,
 } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
@@ -23,7 +22,6 @@ export type SessionBroker = Pick<
   | 'findTemporary'
   | 'isAtMaster'
   | 'branches'
-  | 'hasFeature'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -96,10 +94,6 @@ export class HostBroker implements SessionBroker {
   findTemporary(destination: string, login: string): ReturnType<BrokerPort['findTemporary']> {
     const found = this.#broker.findTemporary(this.toCanonical(destination), login);
     return found && { queue: plainName(found.queue), owner: found.owner };
-  }
-
-  hasFeature(feature: Feature): boolean {
-    return this.#broker.hasFeature(feature);
   }
 
   policyOf(destination: string): DestinationPolicy {

@@ -77,8 +77,7 @@ async function removePermitted(
     // The reason does not name the destination, which the user may not be allowed to see.
     if (isList(schedules) && positions.length < batch.length)
       return { code: 'forbidden', reason: `deleting schedule ${schedules[0]} needs \`write\` for its destination` };
-    const lists = broker.hasFeature('removalLists') ? [positions] : positions.map((position) => [position]);
-    if (positions.length > 0) await requests.send(scheduleCommandTopic, lists.map(commandToDelete), 'SEND');
+    if (positions.length > 0) await requests.send(scheduleCommandTopic, [commandToDelete(positions)], 'SEND');
     if (requests.isStopped) break;
   }
   return null;

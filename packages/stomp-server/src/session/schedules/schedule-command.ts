@@ -1,13 +1,13 @@
 // ActiveMQ's commands for its scheduler. A *job* is a schedule, or a message that waits in its queue for the end of its
 // delay. The `scheduledJobId` of a schedule is its position in the log, such as `17`. That of a delayed message also
 // names its queue, so that no node has to search for it: `17/queue/orders`.
-import { featureLevels, hasWildcard, isComposite } from '@lockstep/core';
+import { hasWildcard, isComposite } from '@lockstep/core';
 import { hasHostMark, isWellFormedName, scheduleCommandTopic } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { scheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
-import { belowFeatureLevel, FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
+import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
 import { envelopeOfVersion, versionOf } from '../../codec/envelope.ts';
 import type { DelaySelection, DuePeriod, NewMessage, Plan, ScheduleSelection } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
@@ -55,7 +55,7 @@ export function schedulesDeletedBy(message: NewMessage): ScheduleSelection | nul
   return ids.every((id) => /^\d{1,15}$/.test(id)) ? ids.map(Number) : [];
 }
 
-/** Returns a command that deletes the schedules at these positions. More than one needs the feature `removalLists`. */
+/** Returns a command that deletes the schedules at these positions. */
 export function commandToDelete(positions: readonly number[]): NewMessage {
   const headerBlock = Buffer.from(`${ACTION}:REMOVE\nscheduledJobId:${positions.join(',')}\n`);
   return { envelope: envelopeOfVersion('1.2', false), headerBlock, body: new Uint8Array(0), attributes: null };
@@ -92,9 +92,6 @@ export function refuseScheduleCommand(frame: Frame, destination: string, context
   // ActiveMQ ignores half a period, and then removes all jobs.
   if ((startMs === null) !== (endMs === null))
     return missingHeader('SEND', startMs === null ? 'ACTION_START_TIME' : 'ACTION_END_TIME', frame.version);
-  // An older master would ignore the period.
-  if (action === 'REMOVEALL' && startMs !== null && !context.broker.hasFeature('removalPeriods'))
-    return belowFeatureLevel('SEND', `REMOVEALL for a period needs feature level ${featureLevels.removalPeriods}`);
   const delayed = action === 'REMOVE' ? parseDelayedId(scheduleId?.trim() ?? null) : null;
   return delayed && context.check('SEND', planJobRemoval(delayed.queue));
 }

@@ -1,8 +1,8 @@
-import { featureLevels, isUndecided } from '@lockstep/core';
+import { isUndecided } from '@lockstep/core';
 import type { BranchAction, BranchOrder, BranchOwner, BranchStatus } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
-import { belowFeatureLevel, FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /**
@@ -32,11 +32,11 @@ export class BranchHandler implements OwnedBranches {
   }
 
   statusOf(xid: string): BranchStatus {
-    return this.#context.broker.branches?.statusOf({ ...this.#owner, xid }) ?? 'unknown';
+    return this.#context.broker.branches.statusOf({ ...this.#owner, xid });
   }
 
   listUnfinished(): readonly string[] {
-    return this.#context.broker.branches?.listUnfinished(this.#owner).map(({ xid }) => xid) ?? [];
+    return this.#context.broker.branches.listUnfinished(this.#owner).map(({ xid }) => xid);
   }
 
   get #owner(): BranchOwner {
@@ -46,8 +46,8 @@ export class BranchHandler implements OwnedBranches {
   /** Handles a step that names no open transaction. */
   handle(frame: Frame, step: BranchStep): FrameError | null {
     const context = this.#context;
-    // Such a client has no branches.
-    if (context.broker.branches === null || context.restricted !== null) return context.writeReceipt(frame);
+    // A restricted user has no branches.
+    if (context.restricted !== null) return context.writeReceipt(frame);
     if (step === 'catchUp') return context.catchUp.require() ?? context.writeReceipt(frame);
     const branch = this.orderOf(frame, step);
     const token = context.unanswered.add('COMMIT', '', frame.header('receipt'), 0);
@@ -62,10 +62,8 @@ export class BranchHandler implements OwnedBranches {
 
   /** Returns why this session can prepare no branch; null: it can. */
   refusePreparing(): FrameError | null {
-    if (this.#context.restricted !== null)
-      return new FrameError({ code: 'forbidden', message: 'Two-phase commit is closed to restricted users' });
-    if (this.#context.broker.branches !== null) return null;
-    return belowFeatureLevel('COMMIT', `two-phase commit needs feature level ${featureLevels.preparedBranches}`);
+    if (this.#context.restricted === null) return null;
+    return new FrameError({ code: 'forbidden', message: 'Two-phase commit is closed to restricted users' });
   }
 
   /** Returns the completion of a request that prepares. `endSettlements`: see `Transaction.awaitOutcome`. */

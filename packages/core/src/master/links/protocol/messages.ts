@@ -39,7 +39,7 @@ export interface LinkHello {
    * collect the messages of topics, and marks no retries. The field is never on the wire.
    */
   readonly isBridge?: true;
-  /** This side understands a `GapNotice`. Version 0.10.0 and bridges do not. */
+  /** This side understands a `GapNotice`. Bridges and brokers before 0.11.0 do not. */
   readonly takesGaps?: true;
   /** This side ignores demand from more hops away, so the other side need not announce it. Absent for a bridge. */
   readonly networkTtl?: number;

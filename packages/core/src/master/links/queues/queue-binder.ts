@@ -2,7 +2,6 @@ import { isNamedQueue } from '@lockstep/kernel';
 
 import { joinDeadLetterReason } from '../../../model/dead-letter-reason.ts';
 import { DestinationPattern, hasWildcard } from '../../../model/destinations/destination-pattern.ts';
-import { hasFeature } from '../../../model/features.ts';
 import type { LinkChanges } from '../../../state/links/replicated-link-state.ts';
 import { dropsNonPersistent } from '../../../state/queues/last-delivery.ts';
 import type { MasterContext } from '../../master-context.ts';
@@ -162,9 +161,7 @@ export class QueueBinder {
    * or each new master would wait for that link.
    */
   #logOwners(): void {
-    const { options, dispatcher } = this.#context;
-    const { missing } = dispatcher.awaitedLinks;
-    if ((this.#keepsOwners && missing.size === 0) || !hasFeature(options, 'keptLinkOwners')) return;
+    const { missing } = this.#context.dispatcher.awaitedLinks;
     this.#keepsOwners ||= this.#proposer.propose({ type: 'keepOwners' });
     if (missing.size > 0 && this.#proposer.propose({ type: 'forgetOwners', links: [...missing] })) missing.clear();
   }

@@ -187,7 +187,7 @@ export class GapReporter {
   #logUntold({ key, broker, host, topics, firstMs }: BrokerGap): void {
     const { local, proposals } = this.#context;
     const isUntold = topics.size > 0;
-    if (isUntold === this.#logged.has(key) || !local.hasFeature('linkGaps')) return;
+    if (isUntold === this.#logged.has(key)) return;
     if (isUntold) this.#logged.add(key);
     else this.#logged.delete(key);
     const gap = { broker, host, sinceMs: Math.floor(firstMs) };

@@ -7,7 +7,6 @@ import { commandType, commandVersion } from '../../../model/commands/format.ts';
 import { writeList, writeText } from '../../../model/commands/link-heads.ts';
 import { receiveMessageCommand } from '../../../model/commands/links.ts';
 import { encodeNotedRoute } from '../../../model/destinations/topic-route.ts';
-import { hasFeature } from '../../../model/features.ts';
 import { RecentSet } from '../../../model/recent-set.ts';
 import { toTopicDelivery } from '../../../protocol/to-topic-delivery.ts';
 import { originOf } from '../../../state/queues/dead-letter-origins.ts';
@@ -92,10 +91,7 @@ export class TransferWriter {
 
   /** `topics` empty: all of that host. `marksMs`: the first message sent at or after each of these times is marked. */
   #proposeGap(host: string, topics: readonly string[], marksMs: readonly number[]): boolean {
-    const { options, proposer } = this.#context;
-    // Some member of this broker is too old for the entry, so the gap is not reported.
-    if (!hasFeature(options, 'linkGaps')) return true;
-    const position = proposer.proposeOne((out) => {
+    const position = this.#context.proposer.proposeOne((out) => {
       out.byte(commandVersion);
       out.byte(commandType.linkGap);
       out.text(host);
@@ -118,9 +114,7 @@ export class TransferWriter {
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
-    let message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
-    if (message.fetchedId !== undefined && !hasFeature(options, 'fetchedIds'))
-      message = { ...message, fetchedId: undefined };
+    const message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
     let transfer = message === received.message ? received : { ...received, message };
     const { destination, home } = message;
 
