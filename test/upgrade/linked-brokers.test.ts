@@ -11,6 +11,7 @@ import { alarmOf, bodiesOf, cut, numbered, send, subscribe, subscribeFor } from 
 import type { Launch } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { buildReleased, isBefore, newestRelease, testedReleases } from '../harness/released-build.ts';
+import type { ReleasedVersion } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const today = {};
@@ -76,35 +77,79 @@ for (const [i, version] of testedReleases.filter((one) => !isBefore(one, '0.9.0'
     );
 }
 
-t.test(`a broker of ${newestRelease} keeps its link after a message for it was dropped`, async (t) => {
-  const launch = { build: await buildReleased(newestRelease) };
-  const network = await Network.start([{ name: 'paris' }, { name: 'rome', launch, links: ['paris'] }]);
-  t.teardown(async () => network.stop(!t.passing()));
-  const producer = await RawClient.connected(network.port('paris'));
-  const subscriber = await RawClient.connected(network.port('rome'));
-  const publish = (body: string): void => producer.say(`SEND\ndestination:/topic/t\npersistent:false\n\n${body}\0`);
-  subscriber.say('SUBSCRIBE\nid:1\ndestination:/topic/t\n\n\0');
-  await until('the subscriber to be known', () => {
-    publish('probe');
-    return subscriber.count('MESSAGE') > 0;
-  });
-  const heal = await cut(network, 'rome', 'paris');
-  publish('dropped');
-  await send(network.port('paris'), '/topic/t', ['stored']);
-  heal();
-  await until('the stored message', () => bodiesOf(subscriber).length > 0);
-  t.same(bodiesOf(subscriber), ['stored']);
-  t.notMatch(network.broker('rome').log(network.broker('rome').nodes[0]!), /protocol|can't be read|cannot be read/);
-});
-
-async function upgrade(network: Network, name: string): Promise<void> {
+async function upgrade(network: Network, name: string, launch: Launch = today): Promise<void> {
   const broker = network.broker(name);
   const node = broker.nodes[0]!;
   await broker.kill(node, 'SIGTERM');
-  node.launch = today;
+  node.launch = launch;
   broker.revive(node);
   await broker.settled();
 }
+
+interface OlderHub {
+  readonly version: ReleasedVersion;
+  /** The version that founds the broker, whose feature level it then holds. A new broker ignores a hold. */
+  readonly founder?: ReleasedVersion;
+  readonly level: number;
+  /** The brokers whose subscribers learn of a message that Paris has dropped. */
+  readonly told: readonly string[];
+}
+
+const olderHubs: readonly OlderHub[] = [
+  { version: '0.11.0', level: 11, told: ['hub', 'rome'] },
+  { version: '0.11.0', founder: '0.10.0', level: 10, told: ['rome'] },
+  { version: '0.10.0', level: 10, told: [] },
+];
+
+/** Starts today's brokers Paris and Rome, which link to the hub. */
+async function startAround(t: Test, { version, founder, level }: OlderHub): Promise<Network> {
+  const network = await Network.start([
+    { name: 'hub', launch: { build: await buildReleased(founder ?? version) } },
+    { name: 'paris', links: ['hub'] },
+    { name: 'rome', links: ['hub'] },
+  ]);
+  t.teardown(async () => network.stop(!t.passing()));
+  const hub = network.broker('hub');
+  if (founder !== undefined) {
+    const variables = { LOCKSTEP_HOLD_FEATURE_LEVEL: 'true' };
+    await upgrade(network, 'hub', { build: await buildReleased(version), variables });
+  }
+  // Version 0.10.0 does not report its level.
+  await until(`level ${level}`, async () => {
+    const status = await hub.status(hub.nodes[0]!);
+    return status?.version === version && (status.featureLevel?.inUse ?? 10) === level;
+  });
+  return network;
+}
+
+for (const older of olderHubs.slice(0, isShortRun ? 1 : undefined))
+  t.test(`messages and gaps pass a hub of ${older.version} at level ${older.level}`, async (t) => {
+    const network = await startAround(t, older);
+    await subscribeFor(network, 'paris', '/topic/back', ['hub', 'rome']).then((client) => client.drop());
+    const producer = await RawClient.connected(network.port('paris'));
+    const publish = (body: string): void => producer.say(`SEND\ndestination:/topic/t\npersistent:false\n\n${body}\0`);
+    const names = ['hub', 'rome'];
+    const subscribers = await Promise.all(names.map(async (name) => RawClient.connected(network.port(name))));
+    for (const one of subscribers) one.say('SUBSCRIBE\nid:1\ndestination:/topic/t\n\n\0');
+    await until('the subscribers to be known', () => {
+      publish('probe');
+      return subscribers.every((one) => one.count('MESSAGE') > 0);
+    });
+
+    const heal = await cut(network, 'paris', 'hub');
+    publish('dropped');
+    const sent = numbered('m', 20);
+    await send(network.port('paris'), '/topic/t', sent);
+    await send(network.port('rome'), '/topic/back', sent);
+    heal();
+    const readers = [...subscribers, await subscribe(network.port('paris'), '/topic/back')];
+    await until('the stored messages', () => readers.every((one) => bodiesOf(one).length >= sent.length));
+    t.same(readers.map(bodiesOf), [sent, sent, sent]);
+    const told = names.filter((_, i) => subscribers[i]!.frames.some(({ headers }) => headers['gap'] === 'true'));
+    t.same(told, older.told);
+    const hub = network.broker('hub');
+    t.notMatch(hub.log(hub.nodes[0]!), /protocol|can't be read|cannot be read/);
+  });
 
 // The hello of 0.8.0 lacks only one ability. Version 0.5.0 stores its backlog in another form.
 const refused = [
