@@ -162,7 +162,7 @@ export class QueueBinder {
    */
   #logOwners(): void {
     const { missing } = this.#context.dispatcher.awaitedLinks;
-    this.#keepsOwners ||= this.#proposer.propose({ type: 'keepOwners' });
+    if (!this.#keepsOwners) this.#keepsOwners = this.#proposer.propose({ type: 'keepOwners' });
     if (missing.size > 0 && this.#proposer.propose({ type: 'forgetOwners', links: [...missing] })) missing.clear();
   }
 
