@@ -1,11 +1,9 @@
 import { spawn } from 'node:child_process';
 import { lstat, open, readlink } from 'node:fs/promises';
 import { hostname, uptime } from 'node:os';
-import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { isRunning, readOrEmpty, readStartTime } from './running-processes.ts';
-import { isOldHolderRunning } from './upgrade/old-lock.ts';
 
 /** A lock whose holder cannot be examined from here is free when it has not been renewed for this long. */
 export const leaseMs = 10_000;
@@ -19,8 +17,7 @@ interface Holder {
   /** Identifies the running Linux kernel; empty on other systems. */
   readonly boot: string;
   readonly unique: string;
-  /** Null: the lock has only the fields above (`upgrade/old-lock.ts`). */
-  readonly host: string | null;
+  readonly host: string;
   /** The process namespace in which `pid` is valid; empty on systems without namespaces. */
   readonly namespace: string;
   /** The holder has a lock of the kernel on the file. */
@@ -57,11 +54,11 @@ export function formatHolder({ pid, started, boot, unique, host, namespace, hasF
   return [pid, started, boot, unique, host, namespace, hasFlock ? 'flock' : '', ''].join('\n');
 }
 
+/** Null: the lock is damaged, or lacks fields like that of a version up to 0.2. It then counts as free. */
 function parseHolder(text: string): Holder | null {
-  const [pid = '', started = '', boot = '', unique = '', host = null, namespace, flock] = text.split('\n');
-  if (!/^[1-9]\d{0,9}$/.test(pid)) return null;
-  const common = { pid: Number(pid), started, boot, unique, hasFlock: flock === 'flock' };
-  return namespace === undefined ? { ...common, host: null, namespace: '' } : { ...common, host, namespace };
+  const [pid = '', started = '', boot = '', unique = '', host = '', namespace, flock] = text.split('\n');
+  if (!/^[1-9]\d{0,9}$/.test(pid) || namespace === undefined) return null;
+  return { pid: Number(pid), started, boot, unique, host, namespace, hasFlock: flock === 'flock' };
 }
 
 /**
@@ -134,7 +131,6 @@ async function probeFlock(path: string): ReturnType<typeof flock> {
 async function examine(path: string, holder: Holder, renewedMs: number): Promise<boolean | null> {
   const self = await describeThisProcess();
   const { pid, started, boot, host } = holder;
-  if (host === null) return boot === self.boot && isOldHolderRunning(dirname(path), pid, started);
   const isFromEarlierBoot = renewedMs < Date.now() - Math.max(uptime() * 1000, leaseMs);
   if (boot === '' || boot !== self.boot) {
     if (host !== self.host) return null;
@@ -150,7 +146,6 @@ async function examine(path: string, holder: Holder, renewedMs: number): Promise
 
 async function nameHolder({ pid, boot, host, namespace }: Holder): Promise<string> {
   const self = await describeThisProcess();
-  if (host === null) return `process ${pid}`;
   if (boot !== self.boot || (boot === '' && host !== self.host)) return `process ${pid} on the machine ${host}`;
   const isHere = namespace === self.namespace && namespace !== unknownNamespace;
   return isHere ? `process ${pid}` : `process ${pid} in another container of this machine (host name ${host})`;

@@ -1,13 +1,20 @@
 import { createHash } from 'node:crypto';
-import { appendFileSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import { DataLockedError, lockDataDirectory } from '../src/data-lock.ts';
+import { describeThisProcess, formatHolder } from '../src/lock-holder.ts';
 import { NodeDisk } from '../src/node-disk.ts';
 import t from 'tap';
 
 // A process id that Linux never assigns (the maximum is 2^22).
 const unusedPid = 4_999_999;
+const thisProcess = await describeThisProcess();
+
+/** Returns the lock of a process of this machine that has ended. */
+function deadLock(unique: string): string {
+  return formatHolder({ ...thisProcess, pid: unusedPid, unique, hasFlock: false });
+}
 
 t.test('a directory can be locked once, and again after the release', async (t) => {
   const directory = t.testdir();
@@ -31,7 +38,7 @@ t.test('only one of many simultaneous attempts gets the lock', async (t) => {
 
 t.test('only one of many simultaneous attempts replaces the lock of a dead process', async (t) => {
   for (let round = 0; round < 10; round++) {
-    const directory = t.testdir({ lock: `${unusedPid}\n123\n\n${round}\n` });
+    const directory = t.testdir({ lock: deadLock(String(round)) });
     const tries = await Promise.allSettled(Array.from({ length: 8 }, () => lockDataDirectory(directory)));
     t.equal(tries.filter((one) => one.status === 'fulfilled').length, 1);
     t.match(readFileSync(`${directory}/lock`, 'utf8'), new RegExp(`^${process.pid}\n`));
@@ -40,19 +47,17 @@ t.test('only one of many simultaneous attempts replaces the lock of a dead proce
 });
 
 t.test('a process that died while it replaced a dead lock does not block the next one', async (t) => {
-  const dead = `${unusedPid}\n123\n\nx\n`;
+  const dead = deadLock('x');
   const right = `lock.${createHash('sha256').update(dead).digest('hex').slice(0, 16)}`;
-  const directory = t.testdir({ lock: dead, [right]: `${unusedPid}\n456\n\ny\n` });
+  const directory = t.testdir({ lock: dead, [right]: deadLock('y') });
   await lockDataDirectory(directory);
   t.same(readdirSync(directory), ['lock']);
 });
 
 t.test('a lock is replaced if another process has got the process id of its owner', async (t) => {
-  const directory = t.testdir();
-  await lockDataDirectory(directory);
-  const [pid, started, boot] = readFileSync(`${directory}/lock`, 'utf8').split('\n');
-  t.match(started, /^\d+$/);
-  writeFileSync(`${directory}/lock`, `${pid}\n${Number(started) - 1}\n${boot}\nx\n`);
+  t.match(thisProcess.started, /^\d+$/);
+  const started = String(Number(thisProcess.started) - 1);
+  const directory = t.testdir({ lock: formatHolder({ ...thisProcess, started, unique: 'x', hasFlock: false }) });
   const lock = await lockDataDirectory(directory);
   await lock.release();
 });
@@ -73,7 +78,7 @@ t.test('lock files of failed starts are removed, but not that of a running proce
   const alive = `lock.${pid}-${started}.${uuid}`;
   const directory = t.testdir({
     [`lock.${uuid}`]: '',
-    [`lock.${uuid.replace('1c', '2d')}`]: `${unusedPid}\n456\n\ny\n`,
+    [`lock.${uuid.replace('1c', '2d')}`]: deadLock('y'),
     [`lock.${unusedPid}-7.${uuid}`]: '',
     [`lock.${pid}-7.${uuid}`]: '',
     [alive]: '',
@@ -95,23 +100,11 @@ t.test('a lock that is not a file is reported', async (t) => {
   }
 });
 
-t.test('the lock of a released version is respected while its process runs', async (t) => {
-  const directory = t.testdir();
-  const lock = await lockDataDirectory(directory);
-  const released = readFileSync(`${directory}/lock`, 'utf8').split('\n').slice(0, 4);
-  await lock.release();
-  writeFileSync(`${directory}/lock`, `${released.join('\n')}\n`);
-  await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });
-});
-
-t.test('a released version in a container that is not visible is recognised by its growing journal', async (t) => {
-  const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-  const directory = t.testdir({ lock: `${unusedPid}\n1\n${boot}\nx\n`, journal: { '1.log': '' } });
-  // oxlint-disable-next-line no-restricted-globals -- paces the load
-  const writer = setInterval(() => appendFileSync(`${directory}/journal/1.log`, 'x'), 10);
-  await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });
-  clearInterval(writer);
-  await (await lockDataDirectory(directory)).release();
+t.test('the lock that a killed node of version 0.2 has left is replaced without a wait', async (t) => {
+  const directory = t.testdir({ lock: `${unusedPid}\n1\n${thisProcess.boot}\nx\n` });
+  const waits: string[] = [];
+  await (await lockDataDirectory(directory, (text) => waits.push(text))).release();
+  t.same(waits, []);
 });
 
 t.test('the lock from before a restart of this machine is replaced without a wait', async (t) => {
