@@ -12,7 +12,7 @@ const [batchMessages, padding] = [10, ' '.repeat(20_000)];
 const settings = { journal: { snapshotBytes: '64KiB' } };
 
 // Before 0.6.0, the backlog for a linked broker was not a queue.
-for (const version of new Set(['0.5.0', ...testedReleases] as const))
+for (const version of testedReleases)
   t.test(`the backlog of a hub of ${version} reaches its branch after an upgrade`, async (t) => {
     const released = { build: await buildReleased(version) };
     const network = await Network.start([
