@@ -16,10 +16,10 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
 import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
+import { holding, levelAt, relaunch } from './versions.ts';
 
 t.setTimeout(0);
 
-const holding = { variables: { LOCKSTEP_HOLD_FEATURE_LEVEL: 'true' } };
 const config = JSON.stringify({ ...patientSettings, journal: { segmentBytes: '1MiB' } });
 
 async function start(t: Test, launch: Launch, nodes = 3): Promise<ProcessCluster> {
@@ -29,14 +29,8 @@ async function start(t: Test, launch: Launch, nodes = 3): Promise<ProcessCluster
 }
 
 async function restart(cluster: ProcessCluster, node: ProcessNode, launch: Launch): Promise<void> {
-  await cluster.kill(node, 'SIGTERM');
-  node.launch = launch;
-  cluster.revive(node);
+  await relaunch(cluster, node, launch);
   await cluster.connected();
-}
-
-async function levelAt(cluster: ProcessCluster, node: ProcessNode): Promise<number | undefined> {
-  return (await cluster.status(node))?.featureLevel?.inUse;
 }
 
 function listSnapshots({ data }: ProcessNode): readonly string[] {
@@ -111,7 +105,7 @@ t.test('`members remove` says first that the level rises without the only holder
   });
   t.match(
     stdout,
-    /^warning: only node a holds feature level 10\. .* can then no longer be undone.*\nnode a is leaving/,
+    /^warning: only node a holds feature level \d+\. .* can then no longer be undone.*\nnode a is leaving/,
   );
   await until('the rise', async () => (await levelAt(cluster, b)) === supportedLevels.max);
 });
@@ -126,9 +120,7 @@ t.test('without the hold, the level rises, and the released version refuses the 
   await until('the rise', async () => (await levelAt(cluster, a)) === supportedLevels.max);
   await restart(cluster, a, holding);
   t.equal(await levelAt(cluster, a), supportedLevels.max, 'a late hold accepts the data');
-  await cluster.kill(a, 'SIGTERM');
-  a.launch = released;
-  cluster.revive(a);
+  await relaunch(cluster, a, released);
   await cluster.logged(a, /did not start: .*Lockstep \S+ wrote it/);
 });
 

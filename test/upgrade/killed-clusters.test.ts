@@ -6,13 +6,13 @@ import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { ProcessCluster } from '../harness/process-cluster.ts';
-import type { ProcessNode } from '../harness/process-cluster.ts';
+import type { ProcessCluster, ProcessNode } from '../harness/process-cluster.ts';
 import { ReceiptClient } from '../harness/receipt-client.ts';
 import { until } from '../harness/until.ts';
-import { archiveOf, killedClusters, loadQueue, smallFiles, witnessFlags } from './killed-clusters.ts';
+import { archiveOf, killedClusters, loadQueue, unpackCluster } from './killed-clusters.ts';
 import type { KilledCluster, KilledFacts } from './killed-clusters.ts';
 import { check } from './stored-data.ts';
+import { levelAt, untilLevel } from './versions.ts';
 
 t.setTimeout(0);
 
@@ -33,23 +33,18 @@ async function readLoad(cluster: ProcessCluster, node: ProcessNode): Promise<rea
 }
 
 async function open(t: Test, killed: KilledCluster, lateId: string): Promise<void> {
-  const flagsOf = async (id: string): Promise<readonly string[]> => witnessFlags(killed, id);
-  const cluster = await ProcessCluster.prepare({ config: smallFiles, hasDefaultElection: true, age: null, flagsOf });
-  t.teardown(() => cluster.stop(!t.passing()));
-  execFileSync('tar', ['-xzf', archiveOf(killed), '--no-same-owner', '-C', cluster.directory]);
+  const cluster = await unpackCluster(t, killed);
   const late = cluster.nodes.find(({ id }) => id === lateId)!;
-  const levelAt = async (node: ProcessNode): Promise<number | undefined> =>
-    (await cluster.status(node))?.featureLevel?.inUse;
 
   for (const node of cluster.nodes) if (node !== late) cluster.revive(node);
   const master = await cluster.settled();
-  t.equal(await levelAt(master), supportedLevels.min);
+  t.equal(await levelAt(cluster, master), supportedLevels.min);
   const load = await readLoad(cluster, master);
   t.ok(load.length >= readFacts(killed).confirmed && load.every((number, i) => number === i), 'each message, once');
   if (!isShortRun) await check(t, master);
 
   cluster.revive(late);
-  await until('the newest level', async () => (await levelAt(late)) === supportedLevels.max);
+  await untilLevel(cluster, supportedLevels.max);
   await cluster.settled();
   const reader = cluster.fullNodes.includes(late) ? late : master;
   t.same(await readLoad(cluster, reader), load);

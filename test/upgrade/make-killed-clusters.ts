@@ -15,6 +15,7 @@ import { until } from '../harness/until.ts';
 import { archiveOf, killedClusters, loadQueue, smallFiles, witnessFlags } from './killed-clusters.ts';
 import type { KilledCluster, KilledFacts } from './killed-clusters.ts';
 import { churn, fill } from './stored-data.ts';
+import { holding, relaunch } from './versions.ts';
 
 const addresses: Readonly<Record<string, string>> = { a: '127.0.0.1:2', b: '127.0.0.1:3', c: '127.0.0.1:4' };
 const members = Object.entries(addresses).map(([id, address]) => `${id}=${address}`);
@@ -22,12 +23,19 @@ const [loadMessages, inFlightMax] = [200, 20];
 
 async function make(killed: KilledCluster): Promise<void> {
   const cluster = await ProcessCluster.start({
-    launch: { build: await buildReleased(killed.version) },
+    launch: { build: await buildReleased(killed.heldSince ?? killed.version) },
     config: smallFiles,
     age: null,
     flagsOf: async (id) => ['--peer-listen', addresses[id]!, '--members', members.join(), ...witnessFlags(killed, id)],
   });
   try {
+    if (killed.heldSince !== undefined) {
+      const build = await buildReleased(killed.version);
+      for (const node of cluster.nodes) {
+        await relaunch(cluster, node, { ...(node.id === 'a' && holding), build });
+        await cluster.connected();
+      }
+    }
     const master = await cluster.settled();
     const behind = cluster.fullNodes.find((node) => node !== master)!;
     await churn(master);
@@ -42,9 +50,10 @@ async function make(killed: KilledCluster): Promise<void> {
       });
     };
     await sendUntil(loadMessages);
-    await cluster.kill(behind);
+    const signal = killed.isStopped === true ? 'SIGTERM' : 'SIGKILL';
+    await cluster.kill(behind, signal);
     await sendUntil(sent + loadMessages);
-    await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
+    await Promise.all(cluster.nodes.map((node) => cluster.kill(node, signal)));
 
     const facts: KilledFacts = { behind: behind.id, confirmed: producer.count('RECEIPT') };
     writeFileSync(join(cluster.directory, 'facts.json'), JSON.stringify(facts));

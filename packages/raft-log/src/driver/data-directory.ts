@@ -10,7 +10,7 @@ import type { Storage } from './storage/storage.ts';
 import { HistoryFile } from './storage/history-file.ts';
 import { openStorage } from './storage/index.ts';
 import type { StateMachine } from './types.ts';
-import { checkHeldLevel } from './upgrade/old-levels.ts';
+import { checkHeldLevel, isUnusedLog } from './upgrade/old-levels.ts';
 
 /** Disk space reserved for operations that must continue when the disk is full. */
 const reservedSegments = 2;
@@ -37,6 +37,9 @@ export async function openDataDirectory(
   const { segmentBytes, fsync, cacheBytes } = settings;
   const disk = await ReservedDisk.open(options.disk, log, reservedSegments * segmentBytes);
   const levels = capLevels(options.levelMax ?? null);
+  const checkLevelInUse = (level: number): void => {
+    if (options.holdsLevel === true) checkHeldLevel(level, levels.min);
+  };
   const storage = await openStorage({
     disk,
     log,
@@ -47,13 +50,16 @@ export async function openDataDirectory(
     lostEnd: options.recoveryMachine === undefined ? 'refuse' : 'accept',
     machine: options.machine.formats ?? null,
     levelMax: levels.max,
+    checkLevelInUse,
     program: options.program ?? null,
     checksInvariants: options.checksInvariants ?? false,
   });
   let history: HistoryFile | null = null;
   try {
-    if (options.holdsLevel === true) checkHeldLevel(storage.recovered, levels.min);
-    history = await HistoryFile.open({ disk, clock, fsync }, storage.recovered);
+    // The level of a damaged log, or of one without a configuration entry, is known only now.
+    const { recovered } = storage;
+    if (!isUnusedLog(recovered)) checkLevelInUse(recovered.configurations.at(-1)?.configuration.level ?? 1);
+    history = await HistoryFile.open({ disk, clock, fsync }, recovered);
     return { disk, storage, history, live: await recoverState(options, storage) };
   } catch (error) {
     await history?.close();

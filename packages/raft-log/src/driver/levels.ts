@@ -13,8 +13,11 @@ export interface FeatureLevelRange {
 /** From this level on, configurations are entries of the log. */
 export const configurationLevel = 2;
 
+/** The only earlier version whose nodes can be members beside this one, and its highest level (ADR 0072). */
+export const lastRelease: { readonly version: string; readonly level: number } = { version: '0.11.0', level: 11 };
+
 /** The levels that this program supports. */
-export const supportedLevels: FeatureLevelRange = { min: 10, max: 12 };
+export const supportedLevels: FeatureLevelRange = { min: lastRelease.level, max: 12 };
 
 /** This program's levels up to `cap`, as an older program would announce them; null: all. */
 export function capLevels(cap: number | null): FeatureLevelRange {

@@ -77,6 +77,11 @@ export interface StorageOptions {
   readonly machine?: MachineFormats | null;
   /** The highest feature level that this program supports. Left out: that of `levels.ts`. */
   readonly levelMax?: number;
+  /**
+   * Called with the feature level of the newest configuration entry, before anything is changed. It throws to refuse
+   * the data. It is not called if there is no such entry, or if damage may hide a later one.
+   */
+  readonly checkLevelInUse?: (level: number) => void;
   /** This program's version, to store in the data directory. Left out: the stored version stays. */
   readonly program?: string | null;
   /** For tests: each write checks the whole journal, and each removal of a file that its live records are kept. */

@@ -272,11 +272,11 @@ t.test('the leader reaches a member at its changed address', async (t) => {
 });
 
 t.test('in a rolling upgrade, the new feature level is used only when all members support it', async (t) => {
-  const cluster = foundedByThree('upgrade', ['d'], { levelMax: 10 });
+  const cluster = foundedByThree('upgrade', ['d'], { levelMax: supportedLevels.min });
   await cluster.untilLed();
   await cluster.commit('old');
   for (const [upgraded, name] of ['a', 'b', 'c'].entries()) {
-    t.ok(await untilLevel(cluster, 10, ['a', 'b', 'c']), `${upgraded} of 3 members are upgraded`);
+    t.ok(await untilLevel(cluster, supportedLevels.min, ['a', 'b', 'c']), `${upgraded} of 3 members are upgraded`);
     cluster.kill(name);
     cluster.start(name, { levelMax: null });
     await cluster.untilLed();
@@ -299,12 +299,12 @@ t.test('in a rolling upgrade, the new feature level is used only when all member
   // A downgrade is refused.
   const name = ['a', 'b', 'c'].find((one) => one !== cluster.leader)!;
   cluster.kill(name);
-  const old = cluster.start(name, { levelMax: 10 });
+  const old = cluster.start(name, { levelMax: supportedLevels.min });
   t.ok(await cluster.until(() => old.failure !== null));
   t.match(old.failure?.message, /level/);
   cluster.world.host(name).crash();
   cluster.world.host(name).replaceDisk();
-  cluster.start(name, { levelMax: 10 });
+  cluster.start(name, { levelMax: supportedLevels.min });
   await cluster.pass(5000);
   t.equal(cluster.member(name).log?.status.state, 'blank');
   t.match(cluster.member(name).lines.join('\n'), /level \d+ is in use: it needs a newer program/);

@@ -9,7 +9,7 @@ import type { FeatureLevelRange } from '../levels.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { orderSetAside } from '../standby/set-aside.ts';
-import { isUnusedLog } from '../upgrade/old-levels.ts';
+import { explainHeldLevel, isUnusedLog } from '../upgrade/old-levels.ts';
 import { findLevelRaise, findOwnAddressCorrection } from './automatic-changes.ts';
 import type { KnownMember } from './member-directory.ts';
 
@@ -229,9 +229,7 @@ export class MembershipDriver {
     if (holder === undefined || (members.level < configurationLevel && isUnusedLog(storage.recovered))) return false;
     if (members.level < levels.min && !this.#hasWarnedOfHold) {
       this.#hasWarnedOfHold = true;
-      log.warn(
-        `node ${holder} holds feature level ${members.level}, and this version needs level ${levels.min}: the broker has no master until you end the hold there, or start the old version again here`,
-      );
+      log.warn(`the broker has no master, because ${explainHeldLevel(`node ${holder}`, members.level)}`);
     }
     return true;
   }

@@ -62,6 +62,8 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     const inJournal = replayed.newestReadableConfiguration;
     checkLevel(inJournal, inSnapshot, options);
     const configuration = newerConfiguration(inJournal, inSnapshot);
+    const isIntact = replayed.loss === null && !(snapshot instanceof CorruptionError);
+    if (configuration !== null && isIntact) options.checkLevelInUse?.(configuration.configuration.level);
     const place = await findOwnPlace(disk, identity, configuration);
     const checksEnd = options.lostEnd !== undefined && place.isOnlyVoter && !(snapshot instanceof CorruptionError);
     const lostEnd = checksEnd ? await findLostEnd(disk, base, replayed) : null;

@@ -1,16 +1,27 @@
 // The rules for a cluster whose feature level is below the lowest one that this program serves at (ADR 0072).
 import type { RecoveredLog } from '../../node/index.ts';
+import { lastRelease } from '../levels.ts';
 import type { LocalIdentity } from '../peers/peer-hello.ts';
 
+/** The way to the floor without an outage. The level rises only while all members run, and can reach each other. */
+const nodeByNode = `run ${lastRelease.version} on all nodes, end any hold, wait for level ${lastRelease.level}, and upgrade then`;
+
 /** It fits into the 255 bytes of a refusal, so that the older program can log it too. */
-export const olderProgramText =
-  'an older version cannot be a member beside this one below feature level 10: upgrade node by node to 0.10.0 first, or stop all nodes and start the new version on each. A majority of new nodes goes on alone, and the old version then refuses their data';
+export const olderProgramText: string = `old and new versions cannot be members of one broker below feature level ${lastRelease.level}: ${nodeByNode}. Or stop all nodes, and start the new version on each. A new majority goes on alone`;
+
+/** Tells the operator what to do about a member that holds `level`, which is below the floor. */
+export function explainHeldLevel(holder: string, level: number): string {
+  const inOneStep = `Or stop all nodes, end the hold, and start this version on each. Versions before ${lastRelease.version} refuse the data after either way`;
+  const setting = 'LOCKSTEP_HOLD_FEATURE_LEVEL or cluster.holdFeatureLevel';
+  return `${holder} holds feature level ${level} (${setting}), and this version needs level ${lastRelease.level}: ${nodeByNode}. ${inOneStep}`;
+}
 
 type Side = Pick<LocalIdentity, 'levels' | 'level' | 'state'>;
 
 /**
  * Whether the other node must be refused, because it could lead the cluster at a level at which this node cannot serve.
- * That includes version 0.10.0 until either node knows of level 10. Two empty nodes may still found a cluster.
+ * That includes the last release until either node knows that the floor is in use. Two empty nodes may still found
+ * a cluster.
  */
 export function isOlderProgram(other: Side, local: Side): boolean {
   const floor = local.levels.min;
@@ -29,10 +40,6 @@ export class HeldLevelError extends Error {
 }
 
 /** Call it for a node that holds the level. @throws HeldLevelError */
-export function checkHeldLevel(recovered: RecoveredLog, floor: number): void {
-  const level = recovered.configurations.at(-1)?.configuration.level ?? 1;
-  if (level >= floor || isUnusedLog(recovered)) return;
-  throw new HeldLevelError(
-    `this node holds feature level ${level}, and this version needs level ${floor}: end the hold (LOCKSTEP_HOLD_FEATURE_LEVEL or cluster.holdFeatureLevel), after which the old version refuses the data, or start the old version again`,
-  );
+export function checkHeldLevel(level: number, floor: number): void {
+  if (level < floor) throw new HeldLevelError(explainHeldLevel('this node', level));
 }

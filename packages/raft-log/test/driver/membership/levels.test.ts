@@ -1,6 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
+import { supportedLevels } from '../../../src/driver/levels.ts';
 import type { MemberChangeResult } from '../../../src/driver/membership/operator-requests.ts';
 import { PeerLevels } from '../../../src/driver/membership/membership-driver.ts';
 import type { MemberStatus } from '../../../src/driver/replicated-log-options.ts';
@@ -26,6 +27,8 @@ const add = (name: string): MembershipChange => ({
 t.test(
   'an outdated node is not added, or its status names the obstacle if it connects only after its addition',
   async (t) => {
+    const { min, max } = supportedLevels;
+    const obstacle = `its program supports feature levels up to ${min}, and level ${max} is in use: it must be upgraded`;
     const cluster = new Cluster('add old', {
       names: ['a', 'b', 'c', 'd', 'e'],
       changes: () => ({ members: at('a', 'b', 'c') }),
@@ -33,10 +36,10 @@ t.test(
     for (const name of ['a', 'b', 'c']) cluster.start(name);
     const leader = await cluster.untilLed();
     const follower = ['a', 'b', 'c'].find((name) => name !== leader)!;
-    t.ok(await cluster.until(() => cluster.member(leader).log?.status.level === 11));
-    cluster.start('d', { members: at('d', leader, follower), levelMax: 10 });
+    t.ok(await cluster.until(() => cluster.member(leader).log?.status.level === max));
+    cluster.start('d', { members: at('d', leader, follower), levelMax: min });
     await cluster.pass(3000);
-    const reason = 'node d: its program supports feature levels up to 10, and level 11 is in use: it must be upgraded';
+    const reason = `node d: ${obstacle}`;
     for (const asked of [leader, follower])
       t.same(await change(cluster, asked, add('d')), { done: false, why: 'refused', reason });
 
@@ -45,13 +48,13 @@ t.test(
       { done: true },
       'the feature levels of this node are not known yet',
     );
-    cluster.start('e', { members: at('e', leader), levelMax: 10 });
+    cluster.start('e', { members: at('e', leader), levelMax: min });
     const e = (): MemberStatus | undefined =>
       cluster.member(leader).log?.status.members.find((one) => one.id === id('e'));
     t.ok(await cluster.until(() => e()?.obstacle !== undefined), cluster.logText());
     t.match(e(), {
       part: 'joining',
-      obstacle: 'its program supports feature levels up to 10, and level 11 is in use: it must be upgraded',
+      obstacle,
     });
     cluster.kill('e');
     cluster.start('e', { members: at('e', leader), levelMax: null });

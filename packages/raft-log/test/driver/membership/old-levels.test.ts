@@ -1,9 +1,10 @@
 import t from 'tap';
 
 import { supportedLevels } from '../../../src/driver/levels.ts';
-import { isOlderProgram } from '../../../src/driver/upgrade/old-levels.ts';
+import { isOlderProgram, olderProgramText } from '../../../src/driver/upgrade/old-levels.ts';
 import { Cluster } from '../cluster.ts';
 
+const floor = supportedLevels.min;
 const old = { levelMax: 6 };
 const levelOf = (cluster: Cluster, name: string): number => cluster.member(name).log?.status.level ?? 0;
 
@@ -27,8 +28,10 @@ t.test('a majority raises an old level before it leads, wherever it crashes', as
     const pair = [behind, other];
     let ledAtOldLevel = false;
     const hasRisen = (): boolean => {
-      ledAtOldLevel ||= pair.some((name) => cluster.member(name).log?.leading === true && levelOf(cluster, name) < 10);
-      return pair.some((name) => levelOf(cluster, name) === supportedLevels.min);
+      ledAtOldLevel ||= pair.some(
+        (name) => cluster.member(name).log?.leading === true && levelOf(cluster, name) < floor,
+      );
+      return pair.some((name) => levelOf(cluster, name) === floor);
     };
     for (const name of pair) cluster.start(name);
     t.ok(await cluster.until(hasRisen));
@@ -38,7 +41,7 @@ t.test('a majority raises an old level before it leads, wherever it crashes', as
     // The leader may be the only one that has the new level, and is now absent.
     const next = crashAtMs % 2 === 0 ? pair : [behind, late];
     for (const name of next) cluster.start(name);
-    t.equal(levelOf(cluster, await cluster.untilLed()), supportedLevels.min);
+    t.equal(levelOf(cluster, await cluster.untilLed()), floor);
     await cluster.commit('new');
     cluster.start(cluster.names.find((name) => !next.includes(name))!);
     const isComplete = (name: string): boolean =>
@@ -54,22 +57,38 @@ t.test('a new majority waits for an old member that holds the level', async (t) 
   for (const name of pair) cluster.start(name);
   await cluster.pass(10_000);
   t.same([cluster.leader, ...pair.map((name) => levelOf(cluster, name))], [null, 6, 6]);
-  t.match(cluster.logText(), `node ${holder} holds feature level 6, and this version needs level 10`);
+  t.match(cluster.logText(), new RegExp(`node ${holder} holds feature level 6 .* needs level ${floor}`));
 
   cluster.kill(holder);
   const held = cluster.start(holder, { holdsLevel: true });
   t.ok(await cluster.until(() => held.failure !== null));
-  t.match(held.failure, { message: /holds feature level 6.*end the hold/ });
+  t.match(held.failure, { message: /this node holds feature level 6 .*end any hold/ });
   cluster.world.host(holder).crash();
   cluster.start(holder);
-  t.ok(levelOf(cluster, await cluster.untilLed()) >= supportedLevels.min);
+  t.ok(levelOf(cluster, await cluster.untilLed()) >= floor);
 });
 
-t.test('version 0.10.0 is refused only below level 10, and not by a node that founds a cluster with it', async (t) => {
-  const isRefused = (theirs: number, ours: number, state: 'founded' | 'blank' = 'founded'): boolean =>
-    isOlderProgram(
-      { levels: { min: 1, max: 10 }, level: theirs, state },
-      { levels: supportedLevels, level: ours, state },
+t.test(
+  'the last release is refused only below the floor, and not by a node that founds a cluster with it',
+  async (t) => {
+    const below = floor - 1;
+    const isRefused = (theirs: number, ours: number, state: 'founded' | 'blank' = 'founded'): boolean =>
+      isOlderProgram(
+        { levels: { min: below, max: floor }, level: theirs, state },
+        { levels: supportedLevels, level: ours, state },
+      );
+    t.same(
+      [isRefused(below, below), isRefused(floor, below), isRefused(below, floor), isRefused(1, 1, 'blank')],
+      [true, false, false, false],
     );
-  t.same([isRefused(9, 9), isRefused(10, 9), isRefused(9, 10), isRefused(1, 1, 'blank')], [true, false, false, false]);
+  },
+);
+
+t.test('an earlier release is refused even by a node that founds a cluster', async (t) => {
+  const empty = { level: 1, state: 'blank' } as const;
+  t.ok(isOlderProgram({ ...empty, levels: { min: 1, max: floor - 1 } }, { ...empty, levels: supportedLevels }));
+});
+
+t.test('the refusal of an older program is not cut short', async (t) => {
+  t.ok(Buffer.byteLength(olderProgramText) <= 255);
 });
