@@ -121,8 +121,7 @@ t.test('an installation with all switches gets its pods, and leaves its volumes 
 });
 
 t.test(`a release of ${newestRelease} with all switches is upgraded and rolled back`, async (t) => {
-  // That release has no value `openwire`.
-  const values = { ...everything, image: '', openwire: undefined };
+  const values = { ...everything, image: '' };
   await helm(['install', 'mill', await packReleasedChart(engine.folder, newestRelease)], values);
   const installed = await objectsOf('mill');
   t.notMatch(JSON.stringify(installed), releasedImage);

@@ -2,6 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import type { NodeStatus } from '@lockstep/node';
+import { supportedLevels } from '@lockstep/raft-log';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -12,6 +14,7 @@ import { printed, printedBlock } from '../harness/manual.ts';
 import { newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { packReleased } from '../package/run-command.ts';
+import { heldCluster } from '../upgrade/killed-clusters.ts';
 import { JmsLoad } from './jms-load.ts';
 import { buildJmsImage, jmsImage, startJmsPod } from './jms-pod.ts';
 
@@ -19,6 +22,9 @@ import { buildJmsImage, jmsImage, startJmsPod } from './jms-pod.ts';
 t.setTimeout(0);
 
 const oldImage = `registry.example/owner/name:${newestRelease}`;
+/** The release before the newest one. It founds a broker below the floor. */
+const founder = heldCluster.heldSince!;
+const founderImage = `registry.example/owner/name:${founder}`;
 const guideImage = 'registry.example/lockstep:1';
 
 const engine = new Engine(t);
@@ -37,9 +43,10 @@ const shrink = printedBlock('operate/kubernetes', 'replicas=3');
 t.before(async () => {
   await engine.startDocker();
   await engine.buildImage(oldImage, await packReleased(newestRelease));
+  await engine.buildImage(founderImage, await packReleased(founder));
   await engine.run(`docker tag lockstep ${releasedImage}; docker tag lockstep ${guideImage}`);
   await buildJmsImage(engine);
-  await engine.startKubernetes([oldImage, releasedImage, guideImage, jmsImage]);
+  await engine.startKubernetes([founderImage, oldImage, releasedImage, guideImage, jmsImage]);
   // Five pods with the default request would not fit on two cores.
   const values = `${printedBlock('start/containers', '# shop.yaml')}resources: { requests: { cpu: 100m } }\n`;
   writeFileSync(join(engine.folder, 'shop.yaml'), values);
@@ -108,12 +115,27 @@ async function checkStart(t: Test, pod: string): Promise<void> {
   t.comment(`${pod} had a master ${timeOf('"msg":"role"') - timeOf('"msg":"starting"')} ms after its start`);
 }
 
-t.test(`a release of ${newestRelease} is upgraded, rolled back, and upgraded again`, async (t) => {
+function untilLevel(level: number): Promise<unknown> {
+  return until(`feature level ${level}`, async () => {
+    const { featureLevel } = JSON.parse(await run(`${lockstepIn('shop-0')} status --json`)) as NodeStatus;
+    return featureLevel?.inUse === level;
+  });
+}
+
+t.test(`a release of ${newestRelease} is freed from its hold, upgraded, rolled back, and upgraded again`, async (t) => {
   const [earlier, today] = [await packReleasedChart(engine.folder, newestRelease), packChart(engine.folder)];
   const install = printedBlock('start/containers', 'helm install shop');
-  await run(install.replace('deploy/helm/lockstep', `${earlier} --set image=`));
+  await run(install.replace('deploy/helm/lockstep', `${await packReleasedChart(engine.folder, founder)} --set image=`));
+  await run(`helm upgrade shop ${earlier} --reuse-values --set holdFeatureLevel=true --wait --timeout 10m`);
+  await untilLevel(supportedLevels.min - 1);
   const versions = async (): Promise<unknown> => new Set((await healthyMembers()).map(({ version }) => version));
-  await underLoad(t, async () => {
+  await underLoad(t, async (load) => {
+    await run(`helm upgrade shop ${today} --reuse-values`);
+    await run("until kubectl logs shop-2 | grep 'this node holds feature level'; do sleep 1; done");
+    await load.progress();
+    await run(printedBlock('operate/kubernetes', 'helm rollback shop').replace('OLD_CHART', earlier));
+    await untilLevel(supportedLevels.min);
+
     await run(`helm upgrade shop ${today} --reuse-values --set holdFeatureLevel=true --wait --timeout 10m`);
     t.strictSame(await versions(), new Set([releasedImage.split(':')[1]]));
     await run('helm rollback shop --wait --timeout 10m');

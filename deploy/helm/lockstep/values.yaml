@@ -3,7 +3,8 @@
 # Empty: the image of the chart's version. In a clone, build one, and push it to a registry that your cluster can reach.
 image: ''
 imagePullSecrets: []
-# Keeps the feature level from rising, so that `helm rollback` can undo an upgrade. See docs/operate/upgrades.md.
+# Keeps the feature level from rising, so that `helm rollback` can undo an upgrade. Set it to false again while this version
+# runs: the next version does not start with a hold of the older level. See docs/operate/upgrades.md.
 holdFeatureLevel: false
 
 # The founding members. To change their number later, follow docs/operate/kubernetes.md, because an operator must also add or
