@@ -8,20 +8,11 @@ updates:
     groups:
       compatible:
         update-types: [minor, patch]
-    # Lockstep is built, tested and run on Node.js 20.19. These versions need Node.js 22, or depend on a package that does.
     ignore:
-      - { dependency-name: rolldown-plugin-dts, versions: ['>=0.24'] }
-      - { dependency-name: commander, versions: ['>=15'] }
-      - { dependency-name: '@commander-js/extra-typings', versions: ['>=15'] }
-      - { dependency-name: '@rocicorp/lock', versions: ['>=2'] }
-      - { dependency-name: ldapts, versions: ['>=9'] }
-      - { dependency-name: fast-check, versions: ['>=5'] }
-      - { dependency-name: json-schema-to-typescript, versions: ['>=17'] }
-      - { dependency-name: vitest, versions: ['>=5'] }
-      - { dependency-name: kubernetes-models, versions: ['>=5'] }
-      - { dependency-name: '@kubernetes-models/prometheus-operator', versions: ['>=5'] }
-      # Newer types would let the compiler accept calls that Node.js 20 lacks.
-      - { dependency-name: '@types/node', versions: ['>=21'] }
+      # OpenTelemetry's SDK accepts only versions of the API below 1.10.
+      - { dependency-name: '@opentelemetry/api', versions: ['>=1.10'] }
+      # Newer types would let the compiler accept calls that Node.js 26 lacks.
+      - { dependency-name: '@types/node', versions: ['>=27'] }
   - package-ecosystem: github-actions
     directory: /
     schedule:

@@ -26,7 +26,7 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # Tests of upgrades build the released versions.
           fetch-depth: 0
@@ -47,8 +47,8 @@ jobs:
       matrix:
         part: [containers]
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: bash .ci/run ${{ matrix.part }}
@@ -57,13 +57,13 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: npx --yes pnpm@12 pack --out "$RUNNER_TEMP/trial/lockstep.tgz"
       - run: cp test/package/application/operating-system.mjs "$RUNNER_TEMP/trial"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: trial
           path: ${{ runner.temp }}/trial
@@ -77,10 +77,10 @@ jobs:
       matrix:
         system: [macos-latest, windows-latest]
     steps:
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: trial
       - run: npm install --prefix . ./lockstep.tgz
@@ -98,7 +98,7 @@ jobs:
       image: node:26-bookworm
       options: --cap-add=SYS_PTRACE --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # The base is built from the history.
           fetch-depth: 0
@@ -120,7 +120,7 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -139,11 +139,11 @@ jobs:
       matrix:
         part: [kubernetes]
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # The tests upgrade from the last release.
           fetch-depth: 0
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v3
