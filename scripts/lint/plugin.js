@@ -26,6 +26,7 @@
  * @property {SyntaxNode} [left]
  * @property {SyntaxNode} [right]
  * @property {string} [operator]
+ * @property {SyntaxNode} [parent]
  *
  * @typedef {{ report(problem: { node: SyntaxNode, message: string }): void }} RuleContext
  */
@@ -107,6 +108,25 @@ const noEmptyPatterns = {
       CallExpression({ callee, arguments: given }) {
         if (callee?.object?.type !== 'Identifier' || !partialAssertions.has(callee.property?.name ?? '')) return;
         for (const node of emptyParts(given?.[1])) context.report({ node, message });
+      },
+    };
+  },
+};
+
+/**
+ * `no-floating-promises` is not enough here. It accepts `void fc.assert(…)`, and a callback whose result is dropped, as in
+ * `t.doesNotThrow(() => fc.assert(…))`.
+ */
+const awaitProperties = {
+  /** @param {RuleContext} context */
+  create(context) {
+    const message = 'Write `await fc.assert(…)`. Otherwise the test goes on before the property has been checked.';
+    return {
+      /** @param {SyntaxNode} node */
+      MemberExpression(node) {
+        if (node.object?.name !== 'fc' || node.property?.name !== 'assert') return;
+        const isAwaitedCall = node.parent?.callee === node && node.parent.parent?.type === 'AwaitExpression';
+        if (!isAwaitedCall) context.report({ node, message });
       },
     };
   },
@@ -202,6 +222,7 @@ const packages =
 const pathIntoPackage = new RegExp(String.raw`^(\.\./)+([a-z-]+/)*(${packages})/(src|test|build)/`);
 
 const rules = {
+  'await-properties': awaitProperties,
   'camel-case-numbers': camelCaseNumbers,
   'no-destination-literals': noDestinationLiterals,
   'no-empty-patterns': noEmptyPatterns,

@@ -315,6 +315,29 @@ const patternCases: readonly Case[] = (
   rule,
 }));
 
+const unawaited = 'lockstep(await-properties)';
+const propertyDeclarations = `declare const fc: { assert(property: unknown): Promise<void> };
+export declare const t: { doesNotThrow(run: () => unknown): void };`;
+const propertyFolders = ['packages/core/test', 'packages/server/test', 'test/simulation', 'test/fuzz', 'scripts/fuzz'];
+
+const propertyCases: readonly Case[] = (
+  [
+    ['await fc.assert(1)', null],
+    ['fc.assert(1)', `${unawaited}, typescript(no-floating-promises)`],
+    ['void fc.assert(1)', unawaited],
+    ['t.doesNotThrow(() => fc.assert(1))', unawaited],
+    ['export const result = fc.assert(1)', unawaited],
+    ['await fc.assert(1).catch(() => {})', unawaited],
+    ['export const check = fc.assert', unawaited],
+  ] as const
+).flatMap(([statement, rule], i) =>
+  propertyFolders.map((folder) => ({
+    file: `${folder}/property-${i}.ts`,
+    code: `${propertyDeclarations}\n${statement};`,
+    rule,
+  })),
+);
+
 interface Diagnostic {
   readonly code: string;
   readonly filename: string;
@@ -359,7 +382,15 @@ function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   }
 }
 
-const cases = [...listOutsideCases(), ...graphCases, ...restrictedCases, ...styleCases, ...nameCases, ...patternCases];
+const cases = [
+  ...listOutsideCases(),
+  ...graphCases,
+  ...restrictedCases,
+  ...styleCases,
+  ...nameCases,
+  ...patternCases,
+  ...propertyCases,
+];
 const found = lint(cases);
 
 // One assertion per file name covers the same code in all folders.

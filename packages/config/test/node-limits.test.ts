@@ -6,13 +6,13 @@ import { load } from './load.ts';
 
 const mebibyte = 1024 * 1024;
 
-t.test('for all valid limits, each layer accepts everything that the layer above can pass to it', (t) => {
+t.test('for all valid limits, each layer accepts everything that the layer above can pass to it', async (t) => {
   const sizes = fc.record({
     headerBytes: fc.integer({ min: 1024, max: 8 * mebibyte }),
     bodyBytes: fc.integer({ min: 1024, max: messageBytesMax - 8 * mebibyte }),
     transactionBytes: fc.integer({ min: 1024, max: 2 ** 40 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (given) => {
       const { limits } = load({ yaml: `limits: ${JSON.stringify(given)}` });
       const { broker, channel, log } = nodeLimits(limits);
@@ -28,7 +28,6 @@ t.test('for all valid limits, each layer accepts everything that the layer above
     { numRuns: 200 },
   );
   t.throws(() => nodeLimits({ ...load({}).limits, bodyBytes: messageBytesMax }), /fits into an entry/);
-  t.end();
 });
 
 t.test('a node accepts the messages of members with other limits', (t) => {

@@ -92,7 +92,7 @@ t.test("lists of permissions and prefixes have the user's level", async (t) => {
   t.same(rules.grantedPrefixes({ user: null, groups: [] }), ['/dsub/', '/retained/']);
 });
 
-t.test('rules with {user} decide like the same rules with the name written out', async (t) => {
+t.test('rules with {user} decide like the same rules with the name written out', async () => {
   const name = (...levels: string[]) =>
     fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 }).map((all) => `/topic/${all.join('.')}`);
   const groups = fc.subarray(['x']);
@@ -110,7 +110,7 @@ t.test('rules with {user} decide like the same rules with the name written out',
     const isPassed = hasWildcard(destination) && own.grants(who, 'read', destination);
     return isPassed && matched.every((topic) => written.grants(who, 'read', topic));
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 1000 }));
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 t.test("a pattern for all users leaves out the reader's own topics if their entry closes them", async (t) => {

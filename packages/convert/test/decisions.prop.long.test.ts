@@ -14,7 +14,7 @@ const extend = (names: readonly string[]): string[] =>
 const names = [['a', 'b', 'ab']].flatMap((one) => [...one, ...extend(one), ...extend(extend(one))]);
 const subscriptions = ['>', '*', 'a.*', '*.a', '*.*', 'b.>', '*.b.>', 'a.*.b', '*.a.*'];
 
-t.test("the converted permissions decide every case as ActiveMQ's sum of entries does", (t) => {
+t.test("the converted permissions decide every case as ActiveMQ's sum of entries does", async () => {
   const pattern = fc.tuple(
     fc.array(fc.constantFrom('a', 'b', '*'), { maxLength: 2 }),
     fc.constantFrom('a', 'b', '*', '>'),
@@ -66,11 +66,10 @@ t.test("the converted permissions decide every case as ActiveMQ's sum of entries
       })
     );
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 200 }));
-  t.end();
+  await fc.assert(property, { numRuns: 200 });
 });
 
-t.test('the patterns of a regular expression match nothing else, and everything if they are exact', (t) => {
+t.test('the patterns of a regular expression match nothing else, and everything if they are exact', async () => {
   const part = fc.constantFrom(
     'a',
     'b',
@@ -110,6 +109,5 @@ t.test('the patterns of a regular expression match nothing else, and everything 
   });
   // Its patterns overlap in thousands of ways.
   const examples: [string][] = [['[a-b.]{1,2}(a|b)[a-b.]{1,2}']];
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000, examples }));
-  t.end();
+  await fc.assert(property, { numRuns: 2000, examples });
 });

@@ -77,14 +77,12 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-t.test('random requests and changes of master lead to the queues that a model predicts', async (t) => {
+t.test('random requests and changes of master lead to the queues that a model predicts', async () => {
   const all = fc.array(step, { minLength: 1, maxLength: 120, size: 'max' });
   const property = fc.property(firstPositions, all, (firstPosition, steps) => {
     const world = new World(firstPosition);
     for (const one of steps) world.run(one);
     world.finish();
   });
-  const result = fc.check(property, { numRuns: isShortRun ? 60 : 400 });
-  const why = result.errorInstance instanceof Error ? result.errorInstance.message : '';
-  t.notOk(result.failed, `${why} ${fc.defaultReportMessage(result) ?? 'no counterexample'}`);
+  await fc.assert(property, { numRuns: isShortRun ? 60 : 400 });
 });

@@ -74,13 +74,11 @@ const examples = [
   jobsAfterLosses(2),
 ].map((one): [number, Step[]] => [1, one]);
 
-t.test('random requests and changes of master have the results that a simple model predicts', async (t) => {
+t.test('random requests and changes of master have the results that a simple model predicts', async () => {
   const property = fc.property(firstPositions, steps, (firstPosition, all) => {
     const scenario = new Scenario(firstPosition);
     for (const step of all) scenario.run(step);
     scenario.finish();
   });
-  const result = fc.check(property, { numRuns, examples });
-  const why = result.errorInstance instanceof Error ? result.errorInstance.message : '';
-  t.notOk(result.failed, `${why} ${fc.defaultReportMessage(result) ?? 'no counterexample'}`);
+  await fc.assert(property, { numRuns, examples });
 });

@@ -36,7 +36,7 @@ t.test('a reader with room for a part of its topics gets every message once and 
   settleDown(...numbers(256).map(() => read('/topic/room.*', 'first', 1)));
   let readers = 0;
   const batches = fc.array(fc.array(fc.nat(rooms + 50), { maxLength: 12 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, fc.constantFrom('/topic/room.*', '/topic/>,/topic/room.3,/topic/*.*'), (later, sources) => {
       const name = `reader-${++readers}`;
       const bodies: string[] = [];

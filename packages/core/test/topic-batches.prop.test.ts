@@ -24,7 +24,7 @@ const sends = fc.record({
 });
 const turns = fc.array(fc.record({ sends: fc.array(sends), isApplied: fc.boolean() }), { maxLength: 4 });
 
-t.test('topic messages that are stored together have the same effects as single ones', async (t) => {
+t.test('topic messages that are stored together have the same effects as single ones', async () => {
   const property = fc.property(policies, turns, (policy, given) => {
     const play = (isBatched: boolean): object => {
       const bench = new Bench({
@@ -47,5 +47,5 @@ t.test('topic messages that are stored together have the same effects as single 
     };
     deepStrictEqual(play(true), play(false));
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: isShortRun ? 60 : 1000 }));
+  await fc.assert(property, { numRuns: isShortRun ? 60 : 1000 });
 });

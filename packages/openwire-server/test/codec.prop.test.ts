@@ -57,7 +57,7 @@ function isAccepted(decode: () => unknown): boolean {
   }
 }
 
-t.test('each structure is decoded as it was encoded, and no beginning of it is accepted', async (t) => {
+t.test('each structure is decoded as it was encoded, and no beginning of it is accepted', async () => {
   const property = fc.property(anyStructure, fc.nat(), (structure, cut) => {
     const frame = wireBytesOf(structure).subarray(4);
     requireSame(decodeStructure(frame), structure);
@@ -66,10 +66,10 @@ t.test('each structure is decoded as it was encoded, and no beginning of it is a
       false,
     );
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
+  await fc.assert(property, { numRuns: 300 });
 });
 
-t.test('damaged bytes are decoded, or refused as malformed', async (t) => {
+t.test('damaged bytes are decoded, or refused as malformed', async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 11, 12, 0x7f, 0x80, 0xff)), { minLength: 1 });
   const property = fc.property(anyStructure, changes, anyBytes, (structure, damage, noise) => {
     const frame = wireBytesOf(structure).subarray(4);
@@ -77,14 +77,14 @@ t.test('damaged bytes are decoded, or refused as malformed', async (t) => {
     for (const bytes of [frame, noise]) isAccepted(() => decodeStructure(bytes));
     isAccepted(() => decodePrimitiveMap(Buffer.concat([Buffer.from([0, 0, 0, 2, 0, 0, damage[0]![1]]), noise])));
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
+  await fc.assert(property, { numRuns: 300 });
 });
 
 t.test('any Java string survives its encoding', async (t) => {
-  t.doesNotThrow(() => fc.assert(fc.property(anyText, (text) => decodeJavaText(encodeJavaText(text)) === text)));
+  await fc.assert(fc.property(anyText, (text) => decodeJavaText(encodeJavaText(text)) === text));
   const isConverted = (text: string): boolean =>
     javaTextToUtf8(encodeJavaText(text))?.toString() === (/\p{Surrogate}/u.test(text) ? undefined : text);
-  t.doesNotThrow(() => fc.assert(fc.property(anyText, isConverted)));
+  await fc.assert(fc.property(anyText, isConverted));
   t.equal(javaTextToUtf8(encodeJavaText('\0😀ä'))?.toString(), '\0😀ä');
   t.equal(encodeJavaText('\0😀').toString('hex'), 'c080eda0bdedb880');
 });
@@ -93,7 +93,7 @@ function summaryOf({ bytes, length, dropped }: WireFrame): unknown {
   return [bytes.toString('base64'), length, dropped];
 }
 
-t.test('the frames do not depend on how the stream is cut, and the budget has what is kept', async (t) => {
+t.test('the frames do not depend on how the stream is cut, and the budget has what is kept', async () => {
   const sizes = fc.array(fc.constantFrom(0, 100, 20_000, 45_000, 70_000), { maxLength: 5 });
   const cuts = fc.array(fc.constantFrom(1, 3, 500, 16_000, 30_000), { minLength: 1 });
   const property = fc.property(sizes, cuts, (bodies, lengths) => {
@@ -113,7 +113,7 @@ t.test('the frames do not depend on how the stream is cut, and the budget has wh
     requireSame(frames.map(summaryOf), expected.map(summaryOf));
     requireSame(budget.used, 0);
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await fc.assert(property);
 });
 
 t.test('structures and maps that are nested without end are refused', async (t) => {
@@ -130,7 +130,7 @@ t.test('the class that a client names in an exception is dropped', async (t) => 
   t.strictSame(decoded.kind === 'MessageAck' && decoded.poisonCause, { message: 'failed' });
 });
 
-t.test('names that end alike are told apart', async (t) => {
+t.test('names that end alike are told apart', async () => {
   const names = fc.array(fc.tuple(anyText, fc.constantFrom('', '-1700000000000-1:1')).map((parts) => parts.join('')));
   const property = fc.property(names, (list) => {
     for (const value of ['a', 'b', 'é', ...list].flatMap((name) => [name, `${name}-1700000000000-1:1`])) {
@@ -138,5 +138,5 @@ t.test('names that end alike are told apart', async (t) => {
       requireSame(decodeStructure(wireBytesOf(id).subarray(4)), id);
     }
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await fc.assert(property);
 });

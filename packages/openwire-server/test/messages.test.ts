@@ -85,7 +85,7 @@ const anyName = fc.oneof(
   ),
 );
 
-t.test('properties and fields arrive with their values and types', async (t) => {
+t.test('properties and fields arrive with their values and types', async () => {
   const property = fc.property(
     fc.array(fc.tuple(anyName, anyPrimitive), { minLength: 1 }),
     special,
@@ -98,7 +98,7 @@ t.test('properties and fields arrive with their values and types', async (t) => 
       requireSame({ ...message, ...fields }, message);
     },
   );
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
+  await fc.assert(property, { numRuns: 300 });
 });
 
 t.test('each kind of body arrives as it was sent', async (t) => {
@@ -233,7 +233,7 @@ t.test('numbers are written as Java prints them', async (t) => {
   t.equal(formatPrimitive({ type: 'float', value: Math.fround(0.1) }), '0.1');
 });
 
-t.test('messages whose headers differ only in one name, or in their order, get their own properties', async (t) => {
+t.test('messages whose headers differ only in one name, or in their order, get their own properties', async () => {
   const names = fc.array(fc.constantFrom('a', 'b', 'ä', 'a:', 'type'), { maxLength: 3 });
   const property = fc.property(fc.array(names, { maxLength: 20 }), (messages) => {
     for (const list of messages) {
@@ -250,5 +250,5 @@ t.test('messages whose headers differ only in one name, or in their order, get t
       );
     }
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await fc.assert(property);
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** The default seed, which makes test runs reproducible. */
 const defaultSeed = 20_261_222;

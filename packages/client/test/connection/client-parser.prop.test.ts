@@ -42,7 +42,7 @@ function readAll(
   return frames.map((one) => [one.command, one.headers(), NAMES.map((name) => one.header(name)), one.body]);
 }
 
-t.test("the client reads the same frames as the broker's parser, however the bytes are split", (t) => {
+t.test("the client reads the same frames as the broker's parser, however the bytes are split", async () => {
   const versions = fc.constantFrom<StompVersion>('1.0', '1.1', '1.2');
   const property = fc.property(fc.array(frame), versions, fc.integer({ min: 1, max: 90 }), (frames, version, step) => {
     const parts = frames.flatMap(({ command, headers, body, hasCarriageReturns, between }) => {
@@ -62,8 +62,7 @@ t.test("the client reads the same frames as the broker's parser, however the byt
     );
     return ours!.length === frames.length && JSON.stringify(ours) === JSON.stringify(theirs);
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
-  t.end();
+  await fc.assert(property, { numRuns: 300 });
 });
 
 t.test('bytes that are not STOMP fail at once', (t) => {

@@ -25,7 +25,7 @@ const change = fc.record({
   lifetime: fc.nat(40),
 });
 
-t.test('the table finds what a list of its values has, and the patterns that cover a name', async (t) => {
+t.test('the table finds what a list of its values has, and the patterns that cover a name', async () => {
   const changes = fc.array(change, { minLength: 20, maxLength: 40 });
   const property = fc.property(changes, fc.array(anyName, { minLength: 5 }), (all, names) => {
     const table = new DemandTable<(typeof all)[number]>();
@@ -50,7 +50,7 @@ t.test('the table finds what a list of its values has, and the patterns that cov
       names.every((name) => table.patternsOf(name).toSorted().join() === covering(name).toSorted().join())
     );
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
+  await fc.assert(property, { numRuns: 300 });
 });
 
 t.test('a pattern is found whatever its length', async (t) => {

@@ -160,7 +160,7 @@ t.test('the end of the demand for a topic is announced to a broker that was disc
   t.end();
 });
 
-t.test('a broker that states its networkTtl keeps the same routes, and is told of none that it drops', async (t) => {
+t.test('a broker that states its networkTtl keeps the same routes, and is told of none that it drops', async () => {
   const names = ['a', 'b', 'c', 'd', 'e'];
   const links = names.flatMap((one, i) => names.slice(i + 1).map((other) => one + other));
   const limits = fc.array(fc.constantFrom(1, 1, 2, 3, 8), { minLength: names.length, maxLength: names.length });
@@ -184,5 +184,5 @@ t.test('a broker that states its networkTtl keeps the same routes, and is told o
       return one === other && stating!.dropped === 0;
     });
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await fc.assert(property);
 });

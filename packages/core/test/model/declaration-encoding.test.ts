@@ -33,14 +33,14 @@ t.test('each kind of declaration has the stored form of the released versions', 
   }
 });
 
-t.test('any stored texts are written again as they were read', async (t) => {
+t.test('any stored texts are written again as they were read', async () => {
   const known = fc.constantFrom(...released.flatMap(([, ...texts]) => texts));
   const text = fc.oneof(known, fc.string());
   const property = fc.property(text, text, text, text, (key, topic, selector, notFrom) => {
     const again = encodeDeclaration(decodeDeclaration(key, { topic, selector, notFrom }));
     return JSON.stringify(again) === JSON.stringify({ key, topic, selector, notFrom });
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 5000 }));
+  await fc.assert(property, { numRuns: 5000 });
 });
 
 t.test('a login with half a surrogate pair is stored as the log would store it', async (t) => {

@@ -6,7 +6,7 @@ import { Fifo } from '../../src/model/fifo.ts';
 /** The counts fall on both sides of the border between two blocks. */
 const step = fc.tuple(fc.constantFrom('push', 'shift', 'pop'), fc.constantFrom(1, 2, 100, 255, 256, 257, 600));
 
-t.test('a queue behaves like an array', async (t) => {
+t.test('a queue behaves like an array', async () => {
   const behavesAlike = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const [fifo, array] = [new Fifo<number>(), [] as number[]];
     let next = 0;
@@ -19,5 +19,5 @@ t.test('a queue behaves like an array', async (t) => {
       return hasSameEnds && fifo.size === array.length && array.every((item, i) => fifo.at(i) === item);
     });
   });
-  t.doesNotThrow(() => fc.assert(behavesAlike));
+  await fc.assert(behavesAlike);
 });

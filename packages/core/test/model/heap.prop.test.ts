@@ -6,7 +6,7 @@ import { Heap } from '../../src/model/heap.ts';
 const ascending = (one: number, other: number): number => one - other;
 
 t.test('keys leave in ascending order, however pushes and pops alternate', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(30)), { size: 'medium' }), (steps) => {
       const heap = new Heap();
       const model: number[] = [];
@@ -23,7 +23,7 @@ t.test('keys leave in ascending order, however pushes and pops alternate', async
 });
 
 t.test('the items that `retain` keeps leave by their keys, and then in their own order', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(5), fc.nat(50)), { size: 'medium' }), (entries) => {
       const heap = new Heap<number>({ isBefore: (one, other) => one < other });
       for (const [key, item] of entries) heap.push(key, item);

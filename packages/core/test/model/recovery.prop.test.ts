@@ -15,11 +15,11 @@ t.test('ranges join numbers unless one that must stay outside lies between them'
   ]);
 });
 
-t.test('ranges have all their numbers, and none of the others', async (t) => {
+t.test('ranges have all their numbers, and none of the others', async () => {
   const numbers = fc.array(fc.integer({ min: 1, max: 40 }));
   const property = fc.property(numbers, numbers, (inside, others) => {
     const ranges = toRanges(inside, others);
     return [...inside, ...others].every((number) => isInRanges(ranges, number) === inside.includes(number));
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await fc.assert(property);
 });

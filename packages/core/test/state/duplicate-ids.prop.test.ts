@@ -10,7 +10,7 @@ import { eachId, hashOfId, hashOfName } from '../../src/state/messages/id-histor
 const ageMs = 900;
 const destinations = ['/queue/a', '/queue/b', '/queue@shop/a'];
 
-t.test('the ids are those of a plain list, across chunks, growth and forgetting', async (t) => {
+t.test('the ids are those of a plain list, across chunks, growth and forgetting', async () => {
   const property = fc.property(
     fc.integer({ min: 1, max: 700 }),
     fc.integer({ min: 1, max: 2 ** 20 }),
@@ -41,7 +41,7 @@ t.test('the ids are those of a plain list, across chunks, growth and forgetting'
       return costs.duplicateIdBytes === 0;
     },
   );
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 12 }));
+  await fc.assert(property, { numRuns: 12 });
 });
 
 t.test('forgetting outdated ids keeps the others known, also in a smaller table', async (t) => {

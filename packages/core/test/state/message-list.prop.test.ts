@@ -122,7 +122,7 @@ const change = fc.record({
   gap: fc.integer({ min: 1, max: 9 }),
 });
 
-t.test('a message list equals a simple model after random changes', async (t) => {
+t.test('a message list equals a simple model after random changes', async () => {
   const property = fc.property(fc.array(change, { maxLength: 40, size: 'max' }), (changes) => {
     const pair = new Pair();
     for (const { what, at, run, gap } of changes) {
@@ -132,11 +132,10 @@ t.test('a message list equals a simple model after random changes', async (t) =>
     }
     pair.check();
   });
-  const result = fc.check(property, { numRuns: 100 });
-  t.notOk(result.failed, fc.defaultReportMessage(result) ?? 'no counterexample');
+  await fc.assert(property, { numRuns: 100 });
 });
 
-t.test('the count of delayed messages is exact after any changes, also when the time goes back', async (t) => {
+t.test('the count of delayed messages is exact after any changes, also when the time goes back', async () => {
   const delayChange = fc.record({
     what: fc.constantFrom('insert', 'insert', 'remove', 'delay', 'capture', 'wait'),
     at: fc.integer({ min: 1, max: 1000 }),
@@ -170,8 +169,7 @@ t.test('the count of delayed messages is exact after any changes, also when the 
       if (found !== expected) throw new Error(`found ${found} instead of ${expected}`);
     }
   });
-  const result = fc.check(property, { numRuns: 100 });
-  t.notOk(result.failed, fc.defaultReportMessage(result) ?? 'no counterexample');
+  await fc.assert(property, { numRuns: 100 });
 });
 
 t.test(

@@ -99,7 +99,7 @@ t.test('the time goes back only as far as a master’s did, and is at most 10 % 
     fc.integer({ min: -2000, max: 2000 }).map((ms) => ['told', ms] as const),
     fc.constantFrom(['lead', 0] as const, ['follow', 0] as const),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const clocks = new Clocks(10 * day);
       clocks.time.setFromMaster(10 * day);

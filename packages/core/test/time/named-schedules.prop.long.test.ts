@@ -124,6 +124,6 @@ for (const periods of [[100], [100, 200, 400]]) {
       deepStrictEqual(runs.filter((dueMs) => dueMs % sharedMs === 0).length, count, runs.join());
       deepStrictEqual(bench.broker.replica.listSchedules().length, 1);
     });
-    fc.assert(property, { numRuns: isShortRun ? 100 : 1000 });
+    await fc.assert(property, { numRuns: isShortRun ? 100 : 1000 });
   });
 }

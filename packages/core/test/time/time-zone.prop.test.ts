@@ -77,5 +77,5 @@ t.test('the runs around a change are those of somebody who watches the clocks', 
       deepStrictEqual(runsBetween(zone, fields.join(' '), fromMs, clocks.at(-1)!.ms), expected);
     },
   );
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });

@@ -6,7 +6,7 @@ import { Timers } from '../../src/time/timers.ts';
 import type { Cancel } from '../../src/time/timers.ts';
 
 t.test('timers run once, when they are due, in the order of their times', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.nat({ max: 50 }), { maxLength: 40 }),
       fc.array(fc.nat({ max: 20 }), { maxLength: 20 }),

@@ -57,15 +57,14 @@ function startBacklog({ topics, maxMessages, delayMs, backlog }: Situation) {
 }
 
 for (const topics of [1, 500])
-  t.test(`the backlog of ${topics} topics drains in order while its producer goes on`, (t) => {
+  t.test(`the backlog of ${topics} topics drains in order while its producer goes on`, async () => {
     const rates = fc.integer({ min: 600, max: 3000 });
     const property = fc.property(fc.nat(2), fc.integer({ min: 100, max: 150 }), rates, (delay, maxMessages, rate) => {
       const { counts, run, isInOrder } = startBacklog({ topics, maxMessages, delayMs: 10 * delay, backlog: 1000 });
       run(10, 200, rate);
       return counts.sent - counts.done < 100 && isInOrder();
     });
-    t.doesNotThrow(() => fc.assert(property, { numRuns: isShortRun ? 1 : 20, endOnFailure: true }));
-    t.end();
+    await fc.assert(property, { numRuns: isShortRun ? 1 : 20, endOnFailure: true });
   });
 
 const small = { topics: 20, maxMessages: 100, delayMs: 10, backlog: 500 };

@@ -17,7 +17,7 @@ const networks = fc.record({
   events: fc.array(fc.tuple(fc.constantFrom(...kinds), fc.nat(11)), { maxLength: 200, size: 'max' }),
 });
 
-t.test('every subscriber gets all messages once, and in order', async (t) => {
+t.test('every subscriber gets all messages once, and in order', async () => {
   const property = fc.property(networks, ({ topology, lines, events }) => {
     const net = new Net(...new Set(topology.match(/\w/gu)));
     for (const [i, [from, to]] of topology.split(' ').entries()) {
@@ -50,5 +50,5 @@ t.test('every subscriber gets all messages once, and in order', async (t) => {
     net.run(500 + 30 * events.length);
     return subscribers.every(({ given }) => given.filter((line) => line.startsWith('s ')).join() === sent.join());
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: isShortRun ? 8 : 40, endOnFailure: true }));
+  await fc.assert(property, { numRuns: isShortRun ? 8 : 40, endOnFailure: true });
 });

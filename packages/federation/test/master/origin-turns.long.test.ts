@@ -95,7 +95,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ type: fc.constantFrom('refuse', 'break', 'fail-over') }) },
 );
 
-t.test('each topic keeps the order of the hub through refusals, broken connections and fail-overs', (t) => {
+t.test('each topic keeps the order of the hub through refusals, broken connections and fail-overs', async () => {
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 30 }), (steps) => {
     const net = star(200_000);
     const lyon = net.at('lyon');
@@ -124,8 +124,5 @@ t.test('each topic keeps the order of the hub through refusals, broken connectio
       if (arrived !== sent.filter((body) => body.startsWith(topic)).join()) throw new Error(`Lyon has got ${arrived}`);
     }
   });
-  t.doesNotThrow(() =>
-    fc.assert(property, { numRuns: isShortRun ? 5 : 100, endOnFailure: true, includeErrorInReport: true }),
-  );
-  t.end();
+  await fc.assert(property, { numRuns: isShortRun ? 5 : 100, endOnFailure: true });
 });

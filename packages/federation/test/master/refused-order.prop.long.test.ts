@@ -51,7 +51,7 @@ function disturb(net: Net, one: Step): void {
   else if (one.type === 'fail-over') net.at(one.site).changeMaster(false);
 }
 
-t.test('the messages of a destination keep their order although the next broker refuses them for a time', (t) => {
+t.test('the messages of a destination keep their order although the next broker refuses them for a time', async () => {
   const property = fc.property(fc.constantFrom(5, 12, 100), steps, (inFlightMax, chosen) => {
     const net = startNetwork(inFlightMax);
     const sent: string[] = [];
@@ -78,10 +78,7 @@ t.test('the messages of a destination keep their order although the next broker 
         throw new Error(`of ${lines.length} messages, these arrived at ${name}: ${byDestination(given)}`);
     }
   });
-  t.doesNotThrow(() =>
-    fc.assert(property, { numRuns: isShortRun ? 15 : 200, endOnFailure: true, includeErrorInReport: true }),
-  );
-  t.end();
+  await fc.assert(property, { numRuns: isShortRun ? 15 : 200, endOnFailure: true });
 });
 
 /**
@@ -120,7 +117,7 @@ function publishKind(net: Net, kind: number, number: number): string {
   return `${consumer} ${letter}${number}`;
 }
 
-t.test('a full queue gets the messages of all its topics in order, and those of each strict group', (t) => {
+t.test('a full queue gets the messages of all its topics in order, and those of each strict group', async () => {
   const rivals = fc.constantFrom('none', 'broker', 'queue');
   const property = fc.property(fc.constantFrom(5, 12, 100), rivals, steps, (inFlightMax, rival, chosen) => {
     const net = startSmallQueues(inFlightMax, rival);
@@ -142,10 +139,7 @@ t.test('a full queue gets the messages of all its topics in order, and those of 
         throw new Error(`of ${ofFlow(sent)}, these arrived: ${ofFlow(hub.given)}`);
     }
   });
-  t.doesNotThrow(() =>
-    fc.assert(property, { numRuns: isShortRun ? 15 : 200, endOnFailure: true, includeErrorInReport: true }),
-  );
-  t.end();
+  await fc.assert(property, { numRuns: isShortRun ? 15 : 200, endOnFailure: true });
 });
 
 function byDestination(lines: readonly string[]): string {

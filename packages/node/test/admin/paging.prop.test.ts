@@ -23,7 +23,7 @@ const rows = fc.uniqueArray(fc.record({ name: fc.string({ maxLength: 3 }), depth
 const inOrder = (a: string | number, b: string | number): number => (a === b ? 0 : a < b ? -1 : 1);
 
 t.test('consecutive pages contain each matching row once and in order', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       ...([
         rows,

@@ -229,7 +229,7 @@ function frames(chunks: readonly Uint8Array[], cuts: readonly number[]): Uint8Ar
 const cuts = fc.array(fc.nat(), { maxLength: 6 });
 
 t.test('messages of nodes are decoded unchanged, however the stream is split', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(nodeMessage, { maxLength: 6 }), cuts, (messages, places) => {
       const out = new ChannelFrameWriter();
       for (const message of messages) writeNodeMessage(out, message);
@@ -241,7 +241,7 @@ t.test('messages of nodes are decoded unchanged, however the stream is split', a
 });
 
 t.test('messages of the master are decoded unchanged, however the stream is split', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(masterMessage, { maxLength: 6 }), cuts, (messages, places) => {
       const out = new ChannelFrameWriter();
       for (const message of messages) writeMasterMessage(out, message);
@@ -272,7 +272,7 @@ t.test('truncated and overlong frames decode to null, and random bytes cause no 
   const uneven = new ChannelFrameWriter();
   writeNodeMessage(uneven, { type: 'propose', number: 1, lastCompleted: 0, commands: [], sessions: [1] });
   t.equal(readNodeMessage(new NetworkReader(frames(uneven.take(), [])[0]!)), null, 'columns of different lengths');
-  fc.assert(
+  await fc.assert(
     fc.property(nodeMessage, masterMessage, fc.nat(), fc.nat({ max: 255 }), (fromNode, fromMaster, cut, byte) => {
       const out = new ChannelFrameWriter();
       writeNodeMessage(out, fromNode);
@@ -287,7 +287,7 @@ t.test('truncated and overlong frames decode to null, and random bytes cause no 
       }
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat({ max: 50 }), fc.uint8Array({ maxLength: 60 }), (type, rest) => {
       const frame = Uint8Array.of(type, ...rest);
       readNodeMessage(new NetworkReader(frame));

@@ -155,7 +155,7 @@ function plain(message: Message): unknown {
 }
 
 t.test('control messages of a link arrive unchanged, however their bytes are split', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(control, { maxLength: 5 }), fc.integer({ min: 1, max: 200 }), (messages, pieceBytes) => {
       const { send, received, lost } = pair();
       send(messages, pieceBytes);
@@ -169,7 +169,7 @@ t.test('control messages of a link arrive unchanged, however their bytes are spl
 t.test('messages have the names on the wire that all versions know', async (t) => {
   const connection = new FakeConnection();
   const link = new LinkConnection(connection, 'SEND', { message() {}, more() {}, lost() {} });
-  const id = fc.sample(series, 1)[0]!;
+  const id = (await fc.sample(series, { numRuns: 1 }))[0]!;
   link.send({ type: 'progress', progress: { id, received: 1, ended: false, refused: [] } });
   link.send({ type: 'closeCredit', creditKeys: ['/queue/q'] });
   link.send({ type: 'hello', broker: 'a', incarnation: 1, link: 'l', sends: true, takes: true });
@@ -183,7 +183,7 @@ t.test('messages have the names on the wire that all versions know', async (t) =
 
 t.test('a link preserves body, time and attributes of messages from every STOMP version', async (t) => {
   const about = { series, number: natural, settled: natural, creditKey: fc.option(name) };
-  fc.assert(
+  await fc.assert(
     fc.property(carried, objectOf(about), fc.boolean(), ({ made, expected }, numbers, isKept) => {
       const { send, received } = pair();
       const message = (one: ForwardedMessage): Message =>
@@ -206,7 +206,7 @@ t.test('a large batch of link messages is processed in parts, completely and in 
 
 t.test('an announcement of demand arrives with all its routes', async (t) => {
   const brokers = objectOf({ broker: id, set: list(route), unset: list(text) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.boolean(), list(brokers), (whole, given) => {
       const { send, received } = pair();
       send([{ type: 'demand', announcement: { isComplete: whole, brokers: given } }], 64);

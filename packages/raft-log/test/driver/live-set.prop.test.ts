@@ -42,8 +42,8 @@ function same(live: LivePositions, naive: ReadonlySet<number>, probes: readonly 
   );
 }
 
-t.test('a live set behaves like a Set, and neither a frozen copy nor a union changes another', (t) => {
-  fc.assert(
+t.test('a live set behaves like a Set, and neither a frozen copy nor a union changes another', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.array(position, { maxLength: 8 }), (steps, probes) => {
       const live = new LiveSet();
       const naive = new Set<number>();
@@ -68,5 +68,4 @@ t.test('a live set behaves like a Set, and neither a frozen copy nor a union cha
     { numRuns: 200 },
   );
   t.pass('the same results as a Set');
-  t.end();
 });

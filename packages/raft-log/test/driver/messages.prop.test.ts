@@ -156,10 +156,10 @@ function plain(value: unknown): unknown {
 }
 
 t.test('every message is decoded as it was sent, however the stream is split', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 4 }),
-      fc.infiniteStream(fc.integer({ min: 1, max: 30_000 })),
+      fc.iterator(fc.integer({ min: 1, max: 30_000 }), { minLength: Infinity }),
       (sent, cuts) => {
         const stream = Buffer.concat(sent.flatMap((one) => encodeMessage(one)));
         const reader = new FrameReader(1_000_000);
@@ -187,7 +187,7 @@ t.test(
   'the decoders never throw on damaged messages and handshake frames, and return no changed records',
   async (t) => {
     const damage = fc.record({ at: fc.nat(), bit: fc.nat(7), cut: fc.nat() });
-    fc.assert(
+    await fc.assert(
       fc.property(message, damage, (sent, { at, bit, cut }) => {
         const bytes = Buffer.concat(encodeMessage(sent)).subarray(4);
         const damaged = Uint8Array.from(bytes);
@@ -203,7 +203,7 @@ t.test(
       }),
       { numRuns: 300 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         decodeMessage(bytes, from, to, records);
         parseHandshakeFrame(bytes);

@@ -109,7 +109,7 @@ function isSame(found: Entry, entry: Entry): boolean {
 }
 
 t.test('a log tail returns its entries unchanged, packed or not', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const trial = new Trial();
       for (const one of steps) {

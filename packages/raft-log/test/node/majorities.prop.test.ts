@@ -12,31 +12,29 @@ function majorities(incoming: readonly NodeId[], outgoing: readonly NodeId[]): M
   return new Majorities({ ...configurationOf(incoming), votersOutgoing: outgoing });
 }
 
-t.test('two majorities of a configuration always have a member in common', (t) => {
+t.test('two majorities of a configuration always have a member in common', async () => {
   const sides = fc.array(fc.constantFrom('left', 'right', 'both', 'none'), { minLength: 7, maxLength: 7 });
-  fc.assert(
+  await fc.assert(
     fc.property(voters, fc.option(voters, { nil: [] }), sides, (incoming, outgoing, side) => {
       const decides = (name: string): boolean =>
         majorities(incoming, outgoing).agree((id) => ['both', name].includes(side[ids.indexOf(id)]!));
       return !decides('left') || !decides('right') || side.includes('both');
     }),
   );
-  t.end();
 });
 
-t.test('a majority of a joint configuration is a majority of both the new and the old voters', (t) => {
-  fc.assert(
+t.test('a majority of a joint configuration is a majority of both the new and the old voters', async () => {
+  await fc.assert(
     fc.property(voters, voters, fc.subarray(ids), (incoming, outgoing, yes) => {
       const test = (id: NodeId): boolean => yes.includes(id);
       const each = majorities(incoming, []).agree(test) && majorities(outgoing, []).agree(test);
       return majorities(incoming, outgoing).agree(test) === each;
     }),
   );
-  t.end();
 });
 
-t.test('Majorities.reached returns the highest value that a majority has reached', (t) => {
-  fc.assert(
+t.test('Majorities.reached returns the highest value that a majority has reached', async () => {
+  await fc.assert(
     fc.property(voters, fc.option(voters, { nil: [] }), values, (incoming, outgoing, held) => {
       const valueOf = (id: NodeId): number => held[ids.indexOf(id)]!;
       const all = majorities(incoming, outgoing);
@@ -44,7 +42,6 @@ t.test('Majorities.reached returns the highest value that a majority has reached
       return all.agree((id) => valueOf(id) >= reached) && !all.agree((id) => valueOf(id) > reached);
     }),
   );
-  t.end();
 });
 
 t.test('a configuration without voters has no majority', (t) => {

@@ -49,8 +49,8 @@ async function describe(handle: JobHandle<string>): Promise<string> {
   return [state, result ?? error?.message ?? []].flat().join(' ');
 }
 
-t.test('a handle learns the outcome of a job with its settlement', async (t) => {
-  const property = fc.asyncProperty(handlers, async ({ settles, isInTransaction, goesOn, ends }) => {
+t.test('a handle learns the outcome of a job with its settlement', async () => {
+  const property = fc.property(handlers, async ({ settles, isInTransaction, goesOn, ends }) => {
     const queue = `/queue/settled${++queues}`;
     const { nack, status } = settlements[settles];
     const events = new EventEmitter();
@@ -75,12 +75,12 @@ t.test('a handle learns the outcome of a job with its settlement', async (t) => 
     const afterAck = { returns: 'done value', throws: 'failed late', never: status }[ends];
     equal(await describe(handle), nack === null ? afterAck : status);
   });
-  await t.resolves(fc.assert(property, runs));
+  await fc.assert(property, runs);
 });
 
-t.test('the embedded broker shows no message that an awaited call has replaced or removed', async (t) => {
+t.test('the embedded broker shows no message that an awaited call has replaced or removed', async () => {
   const call = fc.record({ action: fc.constantFrom('keep', 'replace', 'remove'), key: fc.constantFrom('k', 'l') });
-  const property = fc.asyncProperty(fc.array(fc.array(call, { maxLength: 3 }), { maxLength: 5 }), async (bursts) => {
+  const property = fc.property(fc.array(fc.array(call, { maxLength: 3 }), { maxLength: 5 }), async (bursts) => {
     const queue = `/queue/shown${++queues}`;
     const bodies = new Map<string, string>();
     for (const [burst, calls] of bursts.entries()) {
@@ -99,5 +99,5 @@ t.test('the embedded broker shows no message that an awaited call has replaced o
       deepStrictEqual([summary.messages, summary.unacknowledged], [bodies.size, 0]);
     }
   });
-  await t.resolves(fc.assert(property, runs));
+  await fc.assert(property, runs);
 });

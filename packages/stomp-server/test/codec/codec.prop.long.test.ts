@@ -66,7 +66,7 @@ const frame = fc
 const cuts = fc.array(fc.nat(), { maxLength: 12 });
 
 t.test('a written frame is parsed back unchanged, in every version and under any split', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(frame, cuts, ({ version: rule, bytes, expected }, at) => {
       const outcome = parse(split(bytes, at), rule);
       strictEqual(outcome, { frames: [expected], error: null, midFrame: false });
@@ -76,7 +76,7 @@ t.test('a written frame is parsed back unchanged, in every version and under any
 });
 
 t.test('a stream of frames is parsed completely and in order, under any split', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(version, fc.array(frame, { maxLength: 5 }), cuts, (rule, frames, at) => {
       const sameVersion = frames.filter((one) => one.version === rule);
       const bytes = Buffer.concat(sameVersion.map((one) => one.bytes));
@@ -94,7 +94,7 @@ t.test('a stream of frames is parsed completely and in order, under any split', 
 
 t.test('a body of any size is parsed completely, under any split', async () => {
   const sizes = fc.constantFrom(0, 1, 16_383, 16_384, 16_385, 65_535, 65_536, 70_000, 200_001);
-  fc.assert(
+  await fc.assert(
     fc.property(version, sizes, fc.boolean(), fc.nat(255), cuts, (rule, size, counted, first, at) => {
       const body = Uint8Array.from(
         { length: size },
@@ -111,7 +111,7 @@ t.test('a body of any size is parsed completely, under any split', async () => {
 });
 
 t.test('a parsed frame is written back octet for octet', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(frame, cuts, ({ version: rule, bytes }, at) => {
       const parser = new FrameParser(roomy);
       parser.version = rule;
@@ -133,7 +133,7 @@ t.test('a stored header block keeps its meaning in every version that can expres
   const dropped = ['n', 'r', 'drop me'];
   const name = fc.oneof({ weight: 3, arbitrary: text }, { weight: 1, arbitrary: fc.constantFrom(...dropped) });
   const pairs = fc.array(fc.tuple(name, text), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(version, version, pairs, (from, to, raw) => {
       const headers = raw
         .map(([name, value]): [string, string] => [expressible(name, from, true), expressible(value, from, false)])
@@ -177,7 +177,7 @@ t.test('damaged input gives the same frames and the same StompError under any sp
     maxLength: 4,
   });
   const limits = { headerBytesMax: 120, headersMax: 5, bodyBytesMax: 150 };
-  fc.assert(
+  await fc.assert(
     fc.property(frame, frame, damage, cuts, (first, second, changes, at) => {
       const bytes = Buffer.concat([first.bytes, second.bytes]);
       for (const [offset, octet] of changes) bytes[offset % bytes.length] = octet;
@@ -194,7 +194,7 @@ t.test('random input causes no error but StompError, and uses no more memory tha
     fc.uint8Array({ maxLength: 300 }),
     fc.constantFrom('SEND\n', 'a:b\n', '\n', '\0', 'content-length:9\n', '\r\n').map((line) => Buffer.from(line)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(version, fc.array(chunk, { maxLength: 20 }), (rule, chunks) => {
       const parser = new FrameParser(roomy);
       parser.version = rule;
@@ -215,7 +215,7 @@ t.test('random input causes no error but StompError, and uses no more memory tha
 });
 
 t.test('a FrameWriter writes the same bytes as encodeFrame, however frames are batched', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(frame, fc.boolean()), { maxLength: 8 }),
       fc.integer({ min: 0, max: 1 }),

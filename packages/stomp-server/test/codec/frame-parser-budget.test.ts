@@ -124,7 +124,7 @@ t.test('a parser stays within its input budget and finally releases it, for any 
     frames: fc.array(frame, { maxLength: 5 }),
     cuts: fc.array(fc.nat(600 * kibibyte), { maxLength: 12 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(run, ({ max, frames, cuts }) => {
       const budget = new InputBudget(max);
       const parser = new FrameParser(longHead, budget);

@@ -29,9 +29,9 @@ const line = fc.oneof({ weight: 20, arbitrary: fc.tuple(name, value) }, { weight
 const lines = fc.array(line, { maxLength: 8 });
 const version = fc.constantFrom<StompVersion>('1.0', '1.1', '1.2');
 
-t.test('HeaderSearch finds the same value in a stored header block as the frame has', (t) => {
+t.test('HeaderSearch finds the same value in a stored header block as the frame has', async (t) => {
   let found = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(lines, version, fc.constantFrom('\n', '\r\n'), fc.array(name), (headers, spoken, lineEnd, names) => {
       const frame = frameOf(headers, spoken, spoken === '1.2' ? lineEnd : '\n');
       if (frame === null) throw new Error('the frame is not whole');
@@ -46,7 +46,6 @@ t.test('HeaderSearch finds the same value in a stored header block as the frame 
     { numRuns: 2000 },
   );
   t.ok(found > 1000, 'many searches find a value');
-  t.end();
 });
 
 t.test('HeaderSearch returns the first of repeated headers, and ignores similar names', (t) => {

@@ -28,7 +28,7 @@ function factsOf(frame: Frame): unknown {
   return { ...toPlainFrame(frame), ...flags, rule: frame.rule, block: Buffer.from(frame.headerBlock) };
 }
 
-t.test('a built frame is the one that the parser would read, also after later frames are built', async (t) => {
+t.test('a built frame is the one that the parser would read, also after later frames are built', async () => {
   const property = fc.property(fc.array(fc.tuple(fc.constantFrom('SEND', 'CONNECT'), headers)), (drafts) => {
     const frames = drafts.map(([command, more]) => ({
       command,
@@ -44,7 +44,7 @@ t.test('a built frame is the one that the parser would read, also after later fr
     for (let left = frames.length; left > 0; left--) deepStrictEqual(factsOf(adding.next()!), factsOf(parsing.next()!));
     strictEqual(adding.next(), null);
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await fc.assert(property);
 });
 
 t.test('a closed parser returns no added frame', async (t) => {
@@ -55,7 +55,7 @@ t.test('a closed parser returns no added frame', async (t) => {
   t.equal(parser.next(), null);
 });
 
-t.test("a writer's long bodies are read without a copy, wherever its chunks end", async (t) => {
+t.test("a writer's long bodies are read without a copy, wherever its chunks end", async () => {
   const bodyBytes = fc.oneof(fc.nat(300), fc.integer({ min: 16_382, max: 16_386 }), fc.constant(100_000));
   const drafts = fc.array(fc.record({ headerBytes: fc.nat(300), bodyBytes, isCounted: fc.boolean() }));
   const property = fc.property(drafts, (frames) => {
@@ -83,5 +83,5 @@ t.test("a writer's long bodies are read without a copy, wherever its chunks end"
       if (frame.bodyLength > 16_384) strictEqual(frame.body.buffer, bodies[i]!.buffer);
     }
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
+  await fc.assert(property, { numRuns: 300 });
 });

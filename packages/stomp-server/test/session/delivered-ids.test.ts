@@ -2,8 +2,8 @@ import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import { DeliveredIds } from '../../src/session/deliveries/delivered-ids.ts';
 
-t.test('DeliveredIds is exact for a few positions, in any order', async () => {
-  fc.assert(
+t.test('DeliveredIds is exact for a few positions, in any order', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 60 }), { maxLength: 80 }), (positions) => {
       const delivered = new DeliveredIds();
       for (const position of positions) delivered.addPosition(position);

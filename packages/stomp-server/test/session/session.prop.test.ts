@@ -102,9 +102,9 @@ const step = fc.oneof(
   },
 );
 
-t.test('a session makes the same requests and writes the same frames under any split of its input', async () => {
+t.test('a session makes the same requests and writes the same frames under any split of its input', async (t) => {
   let furthest = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       version,
       fc.array(fc.tuple(step, transaction, receipt), { minLength: 6, maxLength: 20 }),
@@ -148,7 +148,7 @@ t.test('a session settles each acknowledged message once, and no other', async (
     which: fc.nat(30),
     inTransaction: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('client', 'client-individual'), fc.array(act, { maxLength: 60 }), (mode, acts) => {
       const bench = SessionBench.connected('1.2').client('SUBSCRIBE', { id: 's', destination: '/queue/a', ack: mode });
       bench.requests();

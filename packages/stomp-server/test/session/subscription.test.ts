@@ -17,7 +17,7 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
     what: fc.constantFrom('hold', 'ack', 'in t', 'in u', 'abort', 'commit'),
     which: fc.nat(40),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const subscription = new Subscription(new TransitMap(), 1, 's', '/queue/a', 'client', 0);
       let orders = 0;

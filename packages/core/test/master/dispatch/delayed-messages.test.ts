@@ -42,7 +42,7 @@ t.test('each message is reported once, in the order of time and position, and ne
   const someTimes = fc
     .constantFrom(1, 7, 100_000)
     .chain((max) => fc.array(fc.integer({ min: 1, max }), { minLength: 300, maxLength: 1500, size: 'max' }));
-  fc.assert(
+  await fc.assert(
     fc.property(someTimes, (times) => {
       const bench = new Bench(times);
       t.equal(bench.delayed.nextDueMs, Math.min(...times));

@@ -257,7 +257,7 @@ for (const [what, isOrdered, closes] of [
   ['closed groups and selectors', false, true],
 ] as const) {
   t.test(`random consumers with ${what} get only the deliveries that a model allows`, async () => {
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         const model = new DeliveryModel(isOrdered, closes);
         for (const step of all) model.step(step);

@@ -32,7 +32,7 @@ const attributes = fc
   .map((some) => ({ ...noAttributes, ...some }) as MessageAttributes);
 
 t.test('attributes are read as they were written, and the bytes after them are left', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(attributes, natural, (written, behind) => {
       const out = new ByteWriter(64);
       writeAttributes(out, written);
@@ -57,7 +57,7 @@ t.test('a message without attributes takes one byte for them', async (t) => {
 });
 
 t.test('decodeAttributes returns undefined for bytes that are not attributes', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 40 }), (bytes) => {
       const decoded = decodeAttributes(bytes);
       if (decoded === undefined || decoded === null) return;

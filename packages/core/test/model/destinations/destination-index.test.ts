@@ -11,9 +11,9 @@ const pattern = fc
 const destination = fc.tuple(kind, fc.oneof(name, pattern)).map(([prefix, levels]) => prefix + levels.join('.'));
 const sent = fc.tuple(kind, name).map(([prefix, levels]) => prefix + levels.join('.'));
 
-t.test('DestinationIndex finds the values of all patterns that cover a destination', async () => {
+t.test('DestinationIndex finds the values of all patterns that cover a destination', async (t) => {
   const step = fc.record({ adds: fc.boolean(), where: destination, value: fc.nat(5), look: sent });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const index = new DestinationIndex<number>();
       const held = new Set<string>();

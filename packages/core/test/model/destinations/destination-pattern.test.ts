@@ -21,15 +21,15 @@ function topicOf(parts: readonly string[]): string {
   return `/topic/${parts.join('.')}`;
 }
 
-t.test('a pattern covers the same names as in a simple recursive matcher', async (t) => {
+t.test('a pattern covers the same names as in a simple recursive matcher', async () => {
   const rule = fc.property(levels, (pattern) => {
     const parsed = DestinationPattern.parse(topicOf(pattern))!;
     return names.every((name) => parsed.covers(topicOf(name)) === matches(pattern, name));
   });
-  t.equal(fc.check(rule, { numRuns: 300 }).failed, false);
+  await fc.assert(rule, { numRuns: 300 });
 });
 
-t.test('covers and overlaps compare two patterns by the names that they match', async (t) => {
+t.test('covers and overlaps compare two patterns by the names that they match', async () => {
   const rule = fc.property(levels, levels, (one, other) => {
     const [ours, theirs] = [one, other].map((parts) => names.filter((name) => matches(parts, name)));
     const parsed = DestinationPattern.parse(topicOf(one))!;
@@ -37,7 +37,7 @@ t.test('covers and overlaps compare two patterns by the names that they match', 
     const isCovered = !parsed.covers(topicOf(other)) || theirs!.every((name) => ours!.includes(name));
     return isCovered && parsed.overlaps(topicOf(other)) === isShared;
   });
-  t.equal(fc.check(rule, { numRuns: 300 }).failed, false);
+  await fc.assert(rule, { numRuns: 300 });
 });
 
 t.test('a pattern with 60 wildcards is compared without exponential work', async (t) => {

@@ -11,7 +11,7 @@ function namesOf(...levels: string[]): fc.Arbitrary<string> {
 
 t.test('the candidates of a pattern exist, and include all names that it covers', async () => {
   const step = fc.tuple(fc.boolean(), namesOf('a', 'b'), fc.option(namesOf('a', 'b', '*', '>')), fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: 'medium' }), (steps) => {
       const map = new NameMap<number>();
       return steps.every(([isSet, name, text, isAbandoned]) => {

@@ -38,17 +38,18 @@ function agrees(text: string, pattern: string, escape: string | null): void {
   }
 }
 
-t.test('a compiled pattern gives the same results as a simple matcher', (t) => {
+t.test('a compiled pattern gives the same results as a simple matcher', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\u{1f600}', '_', '%'), maxLength: 12 });
   const pattern = fc.string({ unit: fc.constantFrom('a', 'b', '\u{1f600}', '_', '%', '%'), maxLength: 9 });
-  fc.assert(fc.property(text, pattern, fc.constantFrom(null, '_', '%', 'a', '\u{1f600}'), agrees), { numRuns: 2000 });
-  t.end();
+  await fc.assert(fc.property(text, pattern, fc.constantFrom(null, '_', '%', 'a', '\u{1f600}'), agrees), {
+    numRuns: 2000,
+  });
 });
 
-t.test('a compiled pattern gives the same results as a simple matcher for long segments', (t) => {
+t.test('a compiled pattern gives the same results as a simple matcher for long segments', async () => {
   const run = fc.string({ unit: fc.constantFrom('a', 'a', 'a', 'a', 'b'), minLength: 20, maxLength: 150 });
   const cut = fc.record({ text: run, from: fc.nat(100), length: fc.nat(150), blanked: fc.array(fc.nat(149)) });
-  fc.assert(
+  await fc.assert(
     fc.property(cut, fc.boolean(), ({ text, from, length, blanked }, extra) => {
       const part = Array.from(text.slice(from, from + length));
       for (const at of blanked) if (at < part.length) part[at] = '_';
@@ -57,7 +58,6 @@ t.test('a compiled pattern gives the same results as a simple matcher for long s
     }),
     { numRuns: 400 },
   );
-  t.end();
 });
 
 t.test('patterns with thousands of wildcards are matched without backtracking', (t) => {

@@ -118,7 +118,7 @@ const pieces = fc.constantFrom(
   'L',
 );
 
-t.test('parseSelector returns a selector, or an error with a valid position, for any text', (t) => {
+t.test('parseSelector returns a selector, or an error with a valid position, for any text', async (t) => {
   const source = sourceOf({ a: '5', 'b.c': 'x', 'x-y': '' });
   let accepted = 0;
   const check = (text: string): void => {
@@ -133,17 +133,16 @@ t.test('parseSelector returns a selector, or an error with a valid position, for
     if (explainSelectorError(text, result).split('\n').length !== 3) throw new Error(text);
   };
   const words = fc.array(pieces, { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(words, (tokens) => check(tokens.join(' '))),
     { numRuns: 1500 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(words, (tokens) => check(tokens.join(''))),
     { numRuns: 1500 },
   );
-  fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 40 }), check), { numRuns: 500 });
+  await fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 40 }), check), { numRuns: 500 });
   const octets = fc.uint8Array({ maxLength: 60 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
-  fc.assert(fc.property(octets, check), { numRuns: 500 });
+  await fc.assert(fc.property(octets, check), { numRuns: 500 });
   t.ok(accepted > 20, 'some of the texts are selectors');
-  t.end();
 });

@@ -9,8 +9,8 @@ const exponent = fc.oneof(
 );
 const sign = fc.constantFrom('', '-', '+');
 
-t.test('readNumber rounds a decimal exactly as JavaScript does', (t) => {
-  fc.assert(
+t.test('readNumber rounds a decimal exactly as JavaScript does', async () => {
+  await fc.assert(
     fc.property(sign, digits, digits, exponent, (prefix, whole, fraction, power) => {
       const text = `${prefix}${whole}.${fraction}${power}`;
       const expected = whole + fraction === '' || !Number.isFinite(Number(text)) ? null : Number(text) + 0;
@@ -19,17 +19,15 @@ t.test('readNumber rounds a decimal exactly as JavaScript does', (t) => {
     }),
     { numRuns: 5000 },
   );
-  t.end();
 });
 
-t.test('readNumber returns 64-bit integers exactly', (t) => {
+t.test('readNumber returns 64-bit integers exactly', async (t) => {
   const long = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-  fc.assert(fc.property(long, (value) => BigInt(readNumber(value.toString())!) === value));
+  await fc.assert(fc.property(long, (value) => BigInt(readNumber(value.toString())!) === value));
   t.equal(readNumber('9223372036854775807'), 2n ** 63n - 1n);
   t.equal(readNumber('9223372036854775808'), 2 ** 63);
   t.equal(readNumber('-9223372036854775808'), -(2n ** 63n));
   t.equal(readNumber('-9223372036854775809'), -(2 ** 63));
-  t.end();
 });
 
 t.test('readNumber returns 0 for a negative zero', (t) => {

@@ -23,8 +23,8 @@ function parse(text: string): Selector {
   return selector;
 }
 
-t.test('a selector selects the same messages as a simple evaluator of its syntax tree', (t) => {
-  fc.assert(
+t.test('a selector selects the same messages as a simple evaluator of its syntax tree', async () => {
+  await fc.assert(
     fc.property(condition, style, fc.array(properties, { minLength: 1, maxLength: 5 }), (tree, written, messages) => {
       const selector = parse(new SelectorPrinter(written).condition(tree));
       for (const values of messages) {
@@ -42,11 +42,10 @@ t.test('a selector selects the same messages as a simple evaluator of its syntax
     }),
     { numRuns: 2000 },
   );
-  t.end();
 });
 
-t.test('a selector’s equality is the text that it requires of a property', (t) => {
-  fc.assert(
+t.test('a selector’s equality is the text that it requires of a property', async () => {
+  await fc.assert(
     fc.property(condition, style, properties, textEquality, (tree, written, others, { name, value }) => {
       const left: NaiveCondition = {
         kind: 'compare',
@@ -64,11 +63,10 @@ t.test('a selector’s equality is the text that it requires of a property', (t)
     }),
     { numRuns: 500 },
   );
-  t.end();
 });
 
-t.test('a selector reads no properties but those in its list of names', (t) => {
-  fc.assert(
+t.test('a selector reads no properties but those in its list of names', async () => {
+  await fc.assert(
     fc.property(condition, style, properties, (tree, written, values) => {
       const selector = parse(new SelectorPrinter(written).condition(tree));
       const asked = new Set<string>();
@@ -77,5 +75,4 @@ t.test('a selector reads no properties but those in its list of names', (t) => {
       if (new Set(selector.names).size !== selector.names.length) throw new Error(`twice in ${selector.text}`);
     }),
   );
-  t.end();
 });

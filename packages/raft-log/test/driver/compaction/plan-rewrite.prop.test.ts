@@ -34,8 +34,8 @@ const file = fc.record({
   damaged: fc.boolean(),
 });
 
-t.test('repeated rewrites reach the size limit, and each one is small and covers adjacent files', (t) => {
-  fc.assert(
+t.test('repeated rewrites reach the size limit, and each one is small and covers adjacent files', async (t) => {
+  await fc.assert(
     fc.property(fc.array(file, { maxLength: 150 }), (drawn) => {
       let position = 1;
       let id = 0;
@@ -66,7 +66,6 @@ t.test('repeated rewrites reach the size limit, and each one is small and covers
     { numRuns: 500 },
   );
   t.pass('for 500 stores');
-  t.end();
 });
 
 t.test('rewrites collect the old messages of many segments in a few small files', (t) => {

@@ -17,7 +17,7 @@ const fastAndSlow: Client[] = [
 
 t.test('clients that wait for their receipts keep at least 80 % of their throughput', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(aClient, { minLength: 1, maxLength: 10 }),
       fc.double({ min: 0.2, max: 10, noNaN: true }),
       async (clients, commitMs) => {

@@ -93,7 +93,7 @@ t.test('a download sends no requests while its disk queue is full', async (t) =>
 t.test('a download stores each missing record once, and reports the dead and the unavailable ones', async (t) => {
   const state = fc.constantFrom('held', 'dead', 'both', 'leader', 'follower', 'neither');
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(state, { maxLength: 80, size: 'max' }),
       fc.constantFrom(20, 100_000),
       async (states, bytes) => {

@@ -18,8 +18,8 @@ import { entryKind } from '../../../../src/node/index.ts';
 
 const bodies = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ minLength: 900, maxLength: 1100 }));
 
-t.test('the checksum of zeros and numbers can be computed without their bytes', (t) => {
-  fc.assert(
+t.test('the checksum of zeros and numbers can be computed without their bytes', async (t) => {
+  await fc.assert(
     fc.property(bodies, fc.nat(3_000_000), fc.nat(0xffff_ffff), (bytes, zeros, value) => {
       const number = Buffer.alloc(4);
       number.writeUInt32LE(value);
@@ -31,7 +31,6 @@ t.test('the checksum of zeros and numbers can be computed without their bytes', 
     }),
     { numRuns: 50 },
   );
-  t.end();
 });
 
 interface Case {
@@ -78,8 +77,8 @@ function layOut(list: readonly Case[]): { run: RecordRun; bytes: Buffer; intact:
   return { run, bytes: Buffer.concat(parts), intact };
 }
 
-t.test('the intact records of a run are returned in order, and the positions of the others are listed', (t) => {
-  fc.assert(
+t.test('the intact records of a run are returned in order, and the positions of the others are listed', async (t) => {
+  await fc.assert(
     fc.property(cases, fc.constantFrom(0, 0, 0, 50), (list, cutOff) => {
       const { run, bytes, intact } = layOut(list);
       const read = bytes.subarray(0, Math.max(0, bytes.length - cutOff));
@@ -105,11 +104,10 @@ t.test('the intact records of a run are returned in order, and the positions of 
     }),
     { numRuns: 200 },
   );
-  t.end();
 });
 
-t.test('the checksum of several records can be computed from their own checksums', (t) => {
-  fc.assert(
+t.test('the checksum of several records can be computed from their own checksums', async (t) => {
+  await fc.assert(
     fc.property(fc.array(bodies, { minLength: 1, maxLength: 20 }), (list) => {
       const records = list.map((body, i) => makeEntry(i + 1, 3, entryKind.command, body).record);
       const bytes = Buffer.concat(records);
@@ -122,5 +120,4 @@ t.test('the checksum of several records can be computed from their own checksums
       t.equal(checksumOfRegister(register), crc32(bytes));
     }),
   );
-  t.end();
 });

@@ -49,8 +49,8 @@ function findsOnly(table: SlotTable, places: readonly Place[]): boolean {
   return table.last === places.at(-1)!.position && table.count === places.length;
 }
 
-t.test('a slot table finds its own positions and no others', (t) => {
-  fc.assert(
+t.test('a slot table finds its own positions and no others', async (t) => {
+  await fc.assert(
     fc.property(firsts, fc.oneof(steps, dense), (first, list) => {
       const { table, places } = build(first, list);
       return findsOnly(table, places);
@@ -58,11 +58,10 @@ t.test('a slot table finds its own positions and no others', (t) => {
     { numRuns: 100 },
   );
   t.pass('100 tables');
-  t.end();
 });
 
-t.test('an encoded slot table decodes to the same positions', (t) => {
-  fc.assert(
+t.test('an encoded slot table decodes to the same positions', async (t) => {
+  await fc.assert(
     fc.property(firsts, steps, (first, list) => {
       const { table, places } = build(first, list);
       const encoded = encodeStoreTable(table);
@@ -72,7 +71,7 @@ t.test('an encoded slot table decodes to the same positions', (t) => {
     }),
     { numRuns: 100 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(firsts, dense, (first, list) => {
       const { table, places } = build(first, list);
       return findsOnly(decodeSidecar('x', encodeSidecar(7, table), 7)!, places);
@@ -80,7 +79,6 @@ t.test('an encoded slot table decodes to the same positions', (t) => {
     { numRuns: 50 },
   );
   t.pass('150 tables');
-  t.end();
 });
 
 t.test('every flipped bit in an encoded slot table is detected', (t) => {
