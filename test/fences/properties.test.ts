@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../..');
 
 /** Runs a program as Node.js runs a test file that is started directly. */
 function run(program: string, seed: string): { readonly status: number | null; readonly output: string } {
