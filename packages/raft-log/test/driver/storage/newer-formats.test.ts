@@ -8,6 +8,7 @@ import t from 'tap';
 
 import { surveyData } from '../../../src/offline/index.ts';
 import { encodeConfiguration } from '../../../src/driver/membership/configuration-codec.ts';
+import { supportedLevels } from '../../../src/driver/levels.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { makeConfigurationEntry, makeEntry } from '../../../src/driver/storage/index.ts';
 import type { MachineFormats } from '../../../src/driver/types.ts';
@@ -184,7 +185,7 @@ const cases: readonly Case[] = [
     what: 'level',
     file: 'journal',
     write: appendEntry(() => makeConfigurationEntry(61, 2, { ...configuration, level: 99 })),
-    found: /entries of level 99, and this program supports no level above 11/,
+    found: new RegExp(`entries of level 99, and this program supports no level above ${supportedLevels.max}`),
   },
   { what: 'command', file: 'journal', write: appendEntry(() => entry(61, 2, 'newer')), found: /command version 2/ },
   {
