@@ -1,7 +1,7 @@
 /** Installs the tarball once in the project `application`, and uses it there with the tools that its users have. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -115,7 +115,8 @@ t.test('Jest needs no settings, and its fake timers do not affect the package', 
 });
 
 t.test('the fake timers of Vitest and of Node.js do not affect the package', async (t) => {
-  const report: unknown = JSON.parse(await run(tool('vitest'), 'run', '--reporter=json', noTimeLimit, '.test.mjs'));
+  await run(tool('vitest'), 'run', '--reporter=json', '--outputFile=report.json', noTimeLimit, '.test.mjs');
+  const report: unknown = JSON.parse(readFileSync(join(application, 'report.json'), 'utf8'));
   t.has(report, { success: true, numPassedTests: 3 });
   t.match(await run('node', 'mock-timers.mjs'), /^200 .*"role":"master"/);
 });
