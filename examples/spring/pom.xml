@@ -25,7 +25,7 @@
       <groupId>io.projectreactor.netty</groupId>
       <artifactId>reactor-netty-http</artifactId>
     </dependency>
-    <!-- The pages' STOMP client. -->
+    <!-- The pages' STOMP client, in the latest version that has a WebJar. -->
     <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>stomp__stompjs</artifactId>
@@ -43,6 +43,13 @@
       <plugin>
         <artifactId>maven-checkstyle-plugin</artifactId>
         <version>3.6.0</version>
+        <dependencies>
+          <dependency>
+            <groupId>com.puppycrawl.tools</groupId>
+            <artifactId>checkstyle</artifactId>
+            <version>14.6.0</version>
+          </dependency>
+        </dependencies>
         <configuration>
           <configLocation>google_checks.xml</configLocation>
           <violationSeverity>warning</violationSeverity>

@@ -156,25 +156,29 @@ t.test('the checks for Nagios follow the names in the answers', async (t) => {
 
 t.test("Jolokia's own client", async (t) => {
   type Response = { asJSONObject(): Promise<{ toJSONString(): Promise<string> }> };
-  type Client = { execute(request: object, method: string): Promise<Response> };
+  type Client = { execute(request: object, method: object): Promise<Response> };
   const construct = async <T extends object>(name: string, ...args: readonly unknown[]): Promise<T> =>
     java.classNamed<{ 'new'(...args: readonly unknown[]): Promise<T> }>(`org.jolokia.client.${name}`).new(...args);
+  const methods = java.classNamed<{ valueOf(name: string): Promise<object> }>('org.jolokia.client.request.HttpMethod');
+  const uris = java.classNamed<{ create(text: string): Promise<object> }>('java.net.URI');
   const text = await java
     .classNamed<{ compile(text: string): Promise<{ split(text: string): Promise<object> }> }>('java.util.regex.Pattern')
     .compile(',');
   const requests = [
-    await construct('request.J4pReadRequest', queue('eu/orders'), await text.split('QueueSize')),
-    await construct('request.J4pReadRequest', queue('*'), await text.split('Name,DequeueCount')),
-    await construct('request.J4pSearchRequest', 'org.apache.activemq:destinationType=Queue,destinationName=a*,*'),
+    await construct('request.JolokiaReadRequest', queue('eu/orders'), await text.split('QueueSize')),
+    await construct('request.JolokiaReadRequest', queue('*'), await text.split('Name,DequeueCount')),
+    await construct('request.JolokiaSearchRequest', 'org.apache.activemq:destinationType=Queue,destinationName=a*,*'),
   ];
   const [expected, actual] = await askBoth(async (url) => {
-    const client = await construct<Client>('J4pClient', `${url}/`);
-    const execute = async (request: object, method: string): Promise<Answer> =>
-      JSON.parse(await (await (await client.execute(request, method)).asJSONObject()).toJSONString()) as Answer;
+    const client = await construct<Client>('JolokiaClient', await uris.create(`${url}/`));
+    const execute = async (request: object, method: string): Promise<Answer> => {
+      const response = await client.execute(request, await methods.valueOf(method));
+      return JSON.parse(await (await response.asJSONObject()).toJSONString()) as Answer;
+    };
     const answers: unknown[] = [];
     for (const method of ['GET', 'POST']) {
       for (const request of requests) answers.push(withoutTexts(await execute(request, method)));
-      const { value } = await execute(await construct('request.J4pVersionRequest'), method);
+      const { value } = await execute(await construct('request.JolokiaVersionRequest'), method);
       answers.push((value as { protocol: string }).protocol);
     }
     return answers;

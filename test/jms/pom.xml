@@ -9,6 +9,7 @@
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <gson.version>2.15.0</gson.version>
+    <jolokia.version>2.6.5</jolokia.version>
     <!-- One folder for each class path: see java.ts. -->
     <lib>${project.build.directory}/lib</lib>
     <shared>${project.build.directory}/lib/shared</shared>
@@ -74,6 +75,7 @@
               <version>3.1.0</version>
               <outputDirectory>${jakarta}</outputDirectory>
             </artifactItem>
+            <!-- The last line of the client for javax.jms, and the last API with that package. -->
             <artifactItem>
               <groupId>org.apache.activemq</groupId>
               <artifactId>activemq-client</artifactId>
@@ -86,6 +88,7 @@
               <version>2.0.3</version>
               <outputDirectory>${javax}</outputDirectory>
             </artifactItem>
+            <!-- Old on purpose: these three speak OpenWire 11 and 10. -->
             <artifactItem>
               <groupId>org.apache.activemq</groupId>
               <artifactId>activemq-client</artifactId>
@@ -104,6 +107,7 @@
               <version>5.9.1</version>
               <outputDirectory>${lib}/5.9</outputDirectory>
             </artifactItem>
+            <!-- Old on purpose: Lockstep answers as this version does, and is compared with it. -->
             <artifactItem>
               <groupId>org.jolokia</groupId>
               <artifactId>jolokia-jvm</artifactId>
@@ -114,31 +118,19 @@
             <artifactItem>
               <groupId>org.jolokia</groupId>
               <artifactId>jolokia-client-java</artifactId>
-              <version>1.7.2</version>
+              <version>${jolokia.version}</version>
               <outputDirectory>${lib}/jolokia-client</outputDirectory>
             </artifactItem>
             <artifactItem>
-              <groupId>com.googlecode.json-simple</groupId>
-              <artifactId>json-simple</artifactId>
-              <version>1.1.1</version>
+              <groupId>org.jolokia</groupId>
+              <artifactId>jolokia-core</artifactId>
+              <version>${jolokia.version}</version>
               <outputDirectory>${lib}/jolokia-client</outputDirectory>
             </artifactItem>
             <artifactItem>
-              <groupId>org.apache.httpcomponents</groupId>
-              <artifactId>httpclient</artifactId>
-              <version>4.5.14</version>
-              <outputDirectory>${lib}/jolokia-client</outputDirectory>
-            </artifactItem>
-            <artifactItem>
-              <groupId>org.apache.httpcomponents</groupId>
-              <artifactId>httpcore</artifactId>
-              <version>4.4.16</version>
-              <outputDirectory>${lib}/jolokia-client</outputDirectory>
-            </artifactItem>
-            <artifactItem>
-              <groupId>commons-logging</groupId>
-              <artifactId>commons-logging</artifactId>
-              <version>1.2</version>
+              <groupId>org.jolokia</groupId>
+              <artifactId>jolokia-json</artifactId>
+              <version>${jolokia.version}</version>
               <outputDirectory>${lib}/jolokia-client</outputDirectory>
             </artifactItem>
           </artifactItems>
@@ -147,6 +139,13 @@
       <plugin>
         <artifactId>maven-checkstyle-plugin</artifactId>
         <version>3.6.0</version>
+        <dependencies>
+          <dependency>
+            <groupId>com.puppycrawl.tools</groupId>
+            <artifactId>checkstyle</artifactId>
+            <version>14.6.0</version>
+          </dependency>
+        </dependencies>
         <configuration>
           <configLocation>google_checks.xml</configLocation>
           <violationSeverity>warning</violationSeverity>

@@ -45,6 +45,7 @@
             <artifactItem>
               <groupId>org.apache.activemq</groupId>
               <artifactId>apache-artemis</artifactId>
+              <!-- Our CI cannot fetch the archive of a newer version, up to 2.58.0. -->
               <version>2.40.0</version>
               <type>tar.gz</type>
               <classifier>bin</classifier>
@@ -55,6 +56,13 @@
       <plugin>
         <artifactId>maven-checkstyle-plugin</artifactId>
         <version>3.6.0</version>
+        <dependencies>
+          <dependency>
+            <groupId>com.puppycrawl.tools</groupId>
+            <artifactId>checkstyle</artifactId>
+            <version>14.6.0</version>
+          </dependency>
+        </dependencies>
         <configuration>
           <configLocation>google_checks.xml</configLocation>
           <violationSeverity>warning</violationSeverity>

@@ -63,6 +63,7 @@
             <artifactItem>
               <groupId>org.apache.tomee</groupId>
               <artifactId>apache-tomee</artifactId>
+              <!-- Our CI cannot fetch the archive of a newer version, up to 10.3.0. -->
               <version>9.0.0</version>
               <classifier>plus</classifier>
               <type>tar.gz</type>
@@ -74,6 +75,13 @@
       <plugin>
         <artifactId>maven-checkstyle-plugin</artifactId>
         <version>3.6.0</version>
+        <dependencies>
+          <dependency>
+            <groupId>com.puppycrawl.tools</groupId>
+            <artifactId>checkstyle</artifactId>
+            <version>14.6.0</version>
+          </dependency>
+        </dependencies>
         <configuration>
           <configLocation>google_checks.xml</configLocation>
           <violationSeverity>warning</violationSeverity>

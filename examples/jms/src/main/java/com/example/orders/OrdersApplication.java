@@ -7,6 +7,7 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 @SpringBootApplication
 public class OrdersApplication {
 
+  /** The arguments are Spring's properties. */
   public static void main(String[] arguments) {
     SpringApplication.run(OrdersApplication.class, arguments);
   }
