@@ -9,7 +9,7 @@ updates:
       compatible:
         update-types: [minor, patch]
     ignore:
-      # pnpm-workspace.yaml gives the reason.
+      # OpenTelemetry's SDK accepts only versions of the API below 1.10.
       - { dependency-name: '@opentelemetry/api', versions: ['>=1.10'] }
       # Newer types would let the compiler accept calls that Node.js 26 lacks.
       - { dependency-name: '@types/node', versions: ['>=27'] }
