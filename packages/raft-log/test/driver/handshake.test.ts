@@ -103,7 +103,7 @@ t.test('a hello of the first layout is refused with the two ways to upgrade', as
   bytes[6] = 1;
   const step = new AcceptHandshake(identity('b'), secret, nonce(2), acceptAll).step(bytes);
   t.match(parseHandshakeFrame(body(step.send[0])), {
-    refusal: { text: /0\.10\.0 first, or stop all nodes.*their data$/ },
+    refusal: { text: /run 0\.11\.0 on all nodes.* Or stop all nodes.* goes on alone$/ },
   });
 });
 
