@@ -44,9 +44,7 @@ export function compileAsTypes(objects: readonly Manifest[]): string {
   const folder = mkdtempSync(join(root, 'test/node_modules/.manifests-'));
   const lines = objects.map((object, i) => {
     const { source } = models[object.kind as keyof typeof models];
-    // The Operator has `keep_firing_for`, but the models that know it need Node.js 22.
-    const text = JSON.stringify(object, (key, value: unknown) => (key === 'keep_firing_for' ? undefined : value));
-    return `export const object${i}: import('${source}').I${object.kind} = ${text};`;
+    return `export const object${i}: import('${source}').I${object.kind} = ${JSON.stringify(object)};`;
   });
   writeFileSync(join(folder, 'manifests.ts'), lines.join('\n'));
   const options = ['--ignoreConfig', '--noEmit', '--strict', '--skipLibCheck', '--types', '', '--module', 'nodenext'];

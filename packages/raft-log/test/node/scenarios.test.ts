@@ -4,7 +4,6 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { Scenario } from './scenario.ts';
 
-/** The scenarios are next to the sources: `build/test/node` is three levels below the package. */
 const folder = fileURLToPath(new URL('scenarios/', import.meta.url));
 const update = process.env['UPDATE'] === '1';
 
