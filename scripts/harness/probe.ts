@@ -1,16 +1,23 @@
 /** Asks a node for the figures that only its own process knows. Linux. */
+import { readFileSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
+
+import { transformSync } from 'rolldown/utils';
 
 import { until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
 import type { Answers } from './probe-worker.ts';
 
+// The node gets JavaScript, because Node.js would add 14 MB to its resident memory for stripping the types.
+const workerFile = new URL('probe-worker.ts', import.meta.url);
+const worker = transformSync(workerFile.pathname, readFileSync(workerFile, 'utf8')).code;
+
 /** Options for Node.js with which a node answers `askProbe`. */
 export const probeOptions: readonly string[] = [
   '--expose-gc',
   '--import',
-  new URL('probe-worker.ts', import.meta.url).href,
+  `data:text/javascript,${encodeURIComponent(worker)}`,
 ];
 
 export async function askProbe<Question extends keyof Answers>(
