@@ -17,7 +17,7 @@ await inspector.post('Profiler.startPreciseCoverage', { callCount: true, detaile
 async function takeCalls(): Promise<number> {
   const { result } = await inspector.post('Profiler.takePreciseCoverage');
   return result
-    .filter(({ url }) => /\/packages\/(?!testkit)[^/]+\/build\/src\//.test(url))
+    .filter(({ url }) => /\/packages\/(?!testkit)[^/]+\/src\//.test(url))
     .flatMap(({ functions }) => functions)
     .reduce((calls, { ranges }) => calls + ranges[0]!.count, 0);
 }
