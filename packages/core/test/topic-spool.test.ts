@@ -1,7 +1,10 @@
 // The spool of slow subscribers, and the marks of gaps.
+import { deepStrictEqual } from 'node:assert';
+
+import { fc, isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
-import type { BrokerOptions, Effect, SpoolPort } from '../src/index.ts';
+import type { BrokerEffect, BrokerOptions, Effect, SpoolPort } from '../src/index.ts';
 import { Bench, bodyOf, end, everywhere, send, session, settle, subscribe, withOptions } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
@@ -18,10 +21,8 @@ class TestSpool implements SpoolPort {
   capacity = 100 * mebibyte;
   writtenBytes = 0;
   isBroken = false;
-  reading = '';
   capacityBytes = (): number => this.capacity;
   isOpenTo = (destination: string): boolean => destination !== '/topic/limited';
-  isReading = (id: string): boolean => id === this.reading;
 
   write(file: number, blocks: readonly Uint8Array[], done: (isWritten: boolean) => void): void {
     this.files.set(file, blocks);
@@ -32,6 +33,10 @@ class TestSpool implements SpoolPort {
   read(file: number, index: number, done: (block: Uint8Array | null) => void): void {
     const block = this.files.get(file)![index]!;
     this.pending.push(() => done(this.isBroken ? null : block));
+  }
+
+  get storedBytes(): number {
+    return [...this.files.values()].flat().reduce((sum, { length }) => sum + length, 0);
   }
 
   remove(file: number): void {
@@ -57,10 +62,21 @@ class Scene {
   /** Makes the requests, and completes all reads and writes. */
   do(...requests: UnsentRequest[]): void {
     this.effects.push(...this.bench.do(...requests));
-    while (this.spool.pending.length > 0) {
-      this.spool.pending.shift()!();
+    while (this.spool.pending.length > 0 || this.bench.broker.needsTurn) {
+      this.spool.pending.shift()?.();
       this.effects.push(...this.bench.do());
     }
+  }
+
+  /** The node is short of memory. */
+  evict(): void {
+    this.bench.broker.edge.evictTopics();
+    this.do();
+  }
+
+  /** The memory that the node counts for all subscribers. */
+  get heldBytes(): number {
+    return [...this.bench.broker.edge.topicBytesBySession().values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
   pass(ms: number): void {
@@ -81,13 +97,13 @@ class Scene {
   }
 
   /** Acknowledges what the subscriber has got, up to that many times. */
-  consume(name: string, rounds = Infinity): void {
+  consume(name: string, rounds = Infinity, outcome: 'ack' | 'return' = 'ack'): void {
     for (let round = 0; round < rounds; round++) {
       const tags = this.deliveriesOf(name).map(({ tag }) => tag);
       const open = tags.slice(this.#settled.get(name) ?? 0);
       if (open.length === 0) return;
       this.#settled.set(name, tags.length);
-      this.do(settle(name, 1, 'ack', open));
+      this.do(settle(name, 1, outcome, open));
     }
   }
 
@@ -145,22 +161,143 @@ t.test('each subscriber gets its own messages from the spool, unchanged', async 
   t.same(scene.seenBy('local'), [...range(0, 150), ...range(200, 250)]);
 });
 
-t.test('beyond the limit, a subscriber that neither reads nor acknowledges for 30 s is disconnected', async (t) => {
+t.test('a subscriber may stand still for as long as its messages have room', async (t) => {
   const scene = new Scene();
-  scene.spool.reading = 'reading';
-  scene.do(...['frozen', 'reading', 'slow'].map((name) => subscribe(name, 1, topic, 1)));
-  scene.do(subscribe('within', 1, '/topic/quiet', 1));
-  scene.publish(0, 30, '/topic/quiet');
+  scene.do(subscribe('frozen', 1, topic, 1), subscribe('lost', 1, topic, 1));
   scene.publish(0, 200);
-  scene.pass(28_000);
-  t.same(scene.closed, {});
-  scene.consume('slow', 1);
-  scene.pass(28_000);
-  t.same(Object.keys(scene.closed), ['frozen']);
-  t.match(scene.closed['frozen'], /does not keep up, and its client has neither read nor acknowledged/);
-  t.equal(scene.missed, 199);
-  scene.do(end('reading', 'lost'), end('slow', 'clean'));
+  for (let hour = 0; hour < 3; hour++) scene.pass(3_600_000);
+  scene.do(end('lost', 'lost'));
+  scene.consume('frozen');
+  t.same([scene.closed, scene.seenBy('frozen'), scene.spool.files.size], [{}, range(0, 200), 0]);
+});
+
+t.test('delivered messages keep no room, although they share their blocks with waiting ones', async (t) => {
+  const scene = new Scene();
+  scene.spool.capacity = 4 * mebibyte;
+  scene.do(subscribe('quiet', 1, '/topic/quiet', 1), subscribe('busy', 1, topic, 20));
+  scene.publish(0, 50, '/topic/quiet');
+  scene.publish(0, 160);
+  let storedBytes = 0;
+  for (let round = 0; round < 100; round++) {
+    scene.publish(50 + round, 51 + round, '/topic/quiet');
+    scene.publish(160 + 20 * round, 180 + 20 * round);
+    scene.consume('busy', 1);
+    storedBytes = Math.max(storedBytes, scene.spool.storedBytes);
+  }
+  for (const name of ['quiet', 'busy']) scene.consume(name);
+  t.same([scene.closed, scene.seenBy('quiet'), scene.seenBy('busy')], [{}, range(0, 150), range(0, 2160)]);
+  t.ok(storedBytes < scene.spool.capacity, `the files had up to ${storedBytes} bytes`);
   t.equal(scene.spool.files.size, 0);
+});
+
+t.test(
+  'when the room ends, those that have taken nothing for ten minutes go first, and no more than needed',
+  async (t) => {
+    for (const [minutes, expected] of [
+      [9, ['large']],
+      [11, ['idle']],
+    ] as const) {
+      const scene = new Scene();
+      const sizes = { idle: 2, large: 4, small: 1 };
+      scene.do(...Object.keys(sizes).map((name) => subscribe(name, 1, `/topic/${name}`, 1)));
+      for (let i = 0; i < 80; i++)
+        for (const [name, size] of Object.entries(sizes)) scene.publish(i * size, (i + 1) * size, `/topic/${name}`);
+      for (let minute = 0; minute < minutes; minute++) {
+        for (const name of ['large', 'small']) scene.consume(name, 1);
+        scene.pass(60_000);
+      }
+      scene.spool.capacity = 4 * mebibyte;
+      for (let second = 0; second < 10; second++) {
+        scene.pass(1000);
+        scene.do();
+      }
+      t.same(Object.keys(scene.closed), expected);
+    }
+  },
+);
+
+t.test('a node that is short of memory moves backlogs and unsettled messages to the disk, once', async (t) => {
+  const scene = new Scene({ topicBacklogBytesMax: 16 * mebibyte });
+  const names = range(0, 5);
+  scene.do(...names.map((name) => subscribe(name, 1, topic, 200)));
+  scene.publish(0, 400);
+  const relieve = (): void => {
+    const effects: BrokerEffect[] = [];
+    scene.bench.broker.edge.relieveTopics('lagging', 0, effects);
+    t.same(effects, []);
+  };
+  relieve();
+  scene.evict();
+  scene.pass(60_000);
+  relieve();
+  t.ok(scene.heldBytes < 400_000, `${scene.heldBytes} bytes are left of 4 MB`);
+  t.ok(scene.spool.writtenBytes < 4 * mebibyte, 'one copy is written');
+  scene.publish(400, 410);
+  scene.consume('0', 1, 'return');
+  for (const name of names) scene.consume(name);
+  t.same(scene.seenBy('0'), [...range(0, 200), ...range(0, 410)]);
+  for (const name of names.slice(1)) t.same(scene.seenBy(name), range(0, 410));
+  scene.pass(1000);
+  t.same([scene.closed, scene.spool.files.size, scene.bench.broker.edge.nextTimerMs], [{}, 0, Infinity]);
+});
+
+t.test('the messages of a session without room for its output stay where they can be moved', async (t) => {
+  const scene = new Scene();
+  const { edge } = scene.bench.broker;
+  scene.do(subscribe('s', 1, topic, 1000), subscribe('s', 2, '/topic/limited', 1000));
+  edge.holdUpTopics(session('s'), true);
+  scene.publish(0, 100);
+  scene.publish(100, 101, '/topic/limited');
+  t.same(scene.seenBy('s'), ['100']);
+  edge.holdUpTopics(session('s'), false);
+  scene.do();
+  t.same(scene.seenBy('s'), ['100', ...range(0, 100)]);
+});
+
+t.test('whatever subscribers and the memory do, each gets its messages in order, and no file stays', async (t) => {
+  const destinations = ['/topic/a', '/topic/a', '/topic/b', '/topic/*'];
+  const step = fc.tuple(
+    fc.constantFrom('a', 'a', 'b', 'b', 'ack', 'ack', 'return', 'evict', 'pass', 'end', 'tight'),
+    fc.nat(destinations.length - 1),
+    fc.integer({ min: 1, max: 60 }),
+  );
+  const run = (steps: readonly (readonly [string, number, number])[], capacity: number): void => {
+    let share = 0;
+    const scene = new Scene({ memoryShare: () => share });
+    scene.spool.capacity = capacity * mebibyte;
+    scene.do(...destinations.map((to, i) => subscribe(`${i}`, 1, to, 1 + 30 * i)));
+    const sent = destinations.map((): string[] => []);
+    const ended = new Set<string>();
+    let next = 0;
+    for (const [action, who, count] of steps) {
+      const name = `${who}`;
+      if (action === 'evict') scene.evict();
+      else if (action === 'pass') scene.pass(1000);
+      else if (action === 'tight') share = 0.6 - share;
+      else if (action === 'a' || action === 'b') {
+        for (const [i, to] of destinations.entries())
+          if (to.endsWith(action) || to.endsWith('*')) sent[i]!.push(...range(next, next + count));
+        scene.publish(next, (next += count), `/topic/${action}`);
+      } else if (ended.has(name) || name in scene.closed) continue;
+      else if (action !== 'end') scene.consume(name, 1 + (count % 3), action as 'ack' | 'return');
+      else if (count < 20) {
+        ended.add(name);
+        scene.do(end(name, 'lost'));
+      }
+    }
+    for (const [i, expected] of sent.entries()) {
+      if (!ended.has(`${i}`) && !(`${i}` in scene.closed)) scene.consume(`${i}`);
+      const seen = [...new Set(scene.seenBy(`${i}`))];
+      const isWhole = !ended.has(`${i}`) && !(`${i}` in scene.closed);
+      deepStrictEqual(seen, isWhole ? expected : expected.slice(0, seen.length));
+    }
+    if (2 * next * 10_500 < scene.spool.capacity) deepStrictEqual(scene.closed, {});
+    scene.pass(1000);
+    deepStrictEqual([scene.spool.files.size, scene.bench.broker.edge.nextTimerMs], [0, Infinity]);
+  };
+  const steps = fc.array(step, { minLength: 20, maxLength: 60 });
+  await fc.assert(fc.property(steps, fc.constantFrom(2, 4, 8, 40), run), { numRuns: isShortRun ? 5 : 150 });
+  t.pass();
 });
 
 t.test('when the room ends, the subscriber that is furthest behind goes first', async (t) => {

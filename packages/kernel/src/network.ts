@@ -36,11 +36,6 @@ export interface Network {
    * has a fixed one.
    */
   connect(address: Address, timeoutMs: number, tls?: MutualTls): Promise<Connection>;
-  /**
-   * The bytes that the operating system has accepted, and that the peers have not acknowledged, by `formatAddress` of
-   * the peer. It reads all connections of the machine. Empty or absent if the system does not tell.
-   */
-  readSendQueues?(): Promise<ReadonlyMap<string, number>>;
 }
 
 export interface Listener {

@@ -10,8 +10,6 @@ function createFiles(disk: SimDisk, clock = { monotonicMs: () => 0 }): SpoolFile
   const limits = { bytesMax: 1000, memoryBytes: 0, freeRoom: () => null };
   const node = {
     isOpenTo: () => true,
-    outboxOf: () => undefined,
-    sendQueues: { isShrinking: () => false },
     wake: () => {},
   };
   return new SpoolFiles({ clock, logger: silentLogger, disk, ...limits, ...node });

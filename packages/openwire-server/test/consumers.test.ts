@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { transactionOperations } from '../src/codec/layouts.ts';
 import { clientGreeting, clientLogin, TranslationBench } from './bench.ts';
-import { firstConsumer, jmsMessage } from './commands.ts';
+import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
 import { ack, consumerInfo, consuming } from './consuming.ts';
 
 const waits = { commandId: 5, responseRequired: true };
@@ -51,6 +51,30 @@ t.test('a window that is full of bytes is emptied until the client is due to rep
   const small = await consuming(8, {}, { windowBytes: 4000 });
   small.deliver(['1', '2', '3']);
   t.same(await settlements(small), [], 'small messages keep the exact prefetch');
+});
+
+t.test('the messages of a topic for which the client may stay silent are acknowledged at once', async (t) => {
+  const subscribe = async (isRestricted: boolean): Promise<[TranslationBench, string[]]> => {
+    const bench = await TranslationBench.loggedIn({}, { isRestricted });
+    bench.client({ ...consumerInfo(8), destination: { ...ordersQueue, variant: 'topic' } });
+    const frames = await bench.frames('prefetch-count');
+    bench.answer();
+    bench.commands();
+    return [bench, frames];
+  };
+  const [bench, frames] = await subscribe(false);
+  t.same(frames, ['SUBSCRIBE 5']);
+  const ids = bench.deliver(['1', '2', '3', '4', '5', '6', '7', '8']);
+  t.same([await settlements(bench), bench.connection.countReleased()], [['ACK 1', 'ACK 2', 'ACK 3'], 3]);
+  bench.client(ack('standard', ids.slice(0, 1)));
+  t.same(await settlements(bench), ['ACK 4']);
+  bench.client(ack('delivered', ids.slice(1, 5)));
+  t.same(await settlements(bench), ['ACK 5', 'ACK 6', 'ACK 7', 'ACK 8']);
+  bench.client({ ...ack('standard', ids.slice(1)), commandId: 9, responseRequired: true });
+  t.same([await settlements(bench), bench.answers(), bench.connection.countReleased()], [[], ['Response'], 0]);
+  const [restricted, asked] = await subscribe(true);
+  restricted.deliver(['1']);
+  t.same([asked, await settlements(restricted)], [['SUBSCRIBE 8'], []]);
 });
 
 t.test('a closed consumer rolls back what its application has seen, and then returns the rest unmarked', async (t) => {

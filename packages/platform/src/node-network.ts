@@ -16,7 +16,6 @@ import { NodeClock } from './node-clock.ts';
 import { NodeConnection } from './node-connection.ts';
 import { explainDistrust, secureContext, toTlsError } from './node-tls.ts';
 import { SocketSlots } from './socket-slots.ts';
-import { readTcpTable, remoteOfKey } from './tcp-table.ts';
 
 const listenBacklog = 1024;
 /** The time for a TLS handshake, on both sides. */
@@ -82,11 +81,6 @@ export class NodeNetwork implements Network {
   renewTls(tls: MutualTls): void {
     this.#renewed = tls;
     for (const server of this.#secureServers) server.setSecureContext(secureContext(tls));
-  }
-
-  async readSendQueues(): Promise<ReadonlyMap<string, number>> {
-    const table = await readTcpTable();
-    return new Map(Array.from(table ?? [], ([key, { bytes }]) => [formatAddress(remoteOfKey(key)), bytes]));
   }
 
   listen(address: Address, onConnection: (connection: Connection) => void, tls?: ListenTls): Promise<Listener> {

@@ -2,8 +2,6 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import type { Socket } from 'node:net';
 
-import type { Address } from '@lockstep/kernel';
-
 const readBytes = 64 * 1024;
 /** After this time of reading, in milliseconds, the event loop runs. */
 const sliceMs = 2;
@@ -21,11 +19,6 @@ export type TcpTable = ReadonlyMap<string, UnacknowledgedData>;
 
 export function connectionKey({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
   return `${toIPv4(localAddress ?? '')} ${localPort} ${toIPv4(remoteAddress ?? '')} ${remotePort}`;
-}
-
-export function remoteOfKey(key: string): Address {
-  const [, , host, port] = key.split(' ');
-  return { host: host!, port: Number(port) };
 }
 
 /**

@@ -19,7 +19,7 @@ function errorOf({ frames }: SiteClient): string | undefined {
   return frames.find(({ command }) => command === 'ERROR')?.headers['message'];
 }
 
-t.test('a slow subscriber gets the burst, while a frozen one and those with a policy are disconnected', async (t) => {
+t.test('slow and frozen subscribers get the burst, while those with a policy are disconnected', async (t) => {
   const settings = () => ({ destinations: [{ match: '/topic/strict', slowSubscriber: 'disconnect' }, { match: '>' }] });
   const [site] = await SimulatedSite.start({ name: 'burst', nodes: 3, file: { limits }, settings });
   const slave = ((await site.master()) + 1) % 3;
@@ -35,7 +35,13 @@ t.test('a slow subscriber gets the burst, while a frozen one and those with a po
     await site.pass(1000);
   }
   t.same([messagesOf(slow, topic).length, errorOf(slow)], [40, undefined]);
-  t.match(errorOf(frozen), /neither read nor acknowledged a message for 30 s/);
+  await site.pass(60_000);
+  const acknowledgeLate = createAcknowledger(frozen, topic);
+  await site.until('the burst', () => {
+    for (let i = 0; i < 2; i++) acknowledgeLate();
+    return messagesOf(frozen, topic).length === 40 || errorOf(frozen) !== undefined;
+  });
+  t.equal(errorOf(frozen), undefined);
 });
 
 t.test('a set backlog limit means no spool', async (t) => {

@@ -126,6 +126,22 @@ export class Edge {
     return this.#parts.topics.compact();
   }
 
+  /** Moves topic messages from memory to the spool, if they take a notable part of it. Another turn must follow. */
+  evictTopics(): void {
+    this.#parts.topics.evict();
+  }
+
+  /**
+   * The node has no room for the session's output, or has room again. Its topic messages meanwhile wait as if its
+   * windows were full. Another turn must follow the end of the wait.
+   */
+  holdUpTopics(session: SessionId, isHeldUp: boolean): void {
+    for (const one of this.#sessions.subscriptionsOf(session)) {
+      const consumer = one.kind === 'multi-queue' ? one.topic : one;
+      if (consumer?.kind === 'topic') this.#parts.topics.holdUp(consumer, isHeldUp);
+    }
+  }
+
   /**
    * If the subscribers in `scope` together hold more than `keptBytes`, treats those that hold the most as slow
    * subscribers. Another turn must follow.
@@ -331,8 +347,8 @@ export class Edge {
 
   /** See `Broker.needsTurn`. */
   get needsTurn(): boolean {
-    const { turnBudget, multiQueue, pulls } = this.#parts;
-    return turnBudget.isLow || multiQueue.turnBudget.isLow || pulls.needsTurn;
+    const { turnBudget, multiQueue, pulls, topics } = this.#parts;
+    return turnBudget.isLow || multiQueue.turnBudget.isLow || pulls.needsTurn || topics.needsTurn;
   }
 
   /** See `Broker.nextTimerMs`. */

@@ -1,5 +1,3 @@
-import type { SessionId } from '@lockstep/kernel';
-
 /**
  * The files in which a node keeps topic messages for its slow subscribers (ADR 0069). They need not survive the
  * process. The callbacks run in a later turn, and another turn follows them.
@@ -11,8 +9,6 @@ export interface SpoolPort {
   capacityBytes(): number;
   /** False if a policy says what happens to the slow subscribers of that destination. */
   isOpenTo(destination: string): boolean;
-  /** Whether output waits for the session's client, and the client has just taken some of it. */
-  isReading(session: SessionId): boolean;
   /** Creates a file with these blocks. `file` is a new number. */
   write(file: number, blocks: readonly Uint8Array[], done: (isWritten: boolean) => void): void;
   /** Reads the block with that index. Null: it is damaged, or the file is gone. */
@@ -25,7 +21,6 @@ export const noSpool: SpoolPort = {
   memoryBytes: 0,
   capacityBytes: () => 0,
   isOpenTo: () => false,
-  isReading: () => false,
   write: (_file, _blocks, done) => done(false),
   read: (_file, _index, done) => done(null),
   remove: () => {},

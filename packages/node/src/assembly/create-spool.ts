@@ -1,6 +1,5 @@
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
-import { SendQueues } from '../runner/send-queues.ts';
 import { SpoolFiles } from '../runner/spool-files.ts';
 import type { NodeBrokerPorts } from './create-node-broker.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
@@ -10,9 +9,9 @@ type DiskUsage = ReplicatedLog['disk']['usage'];
 /** The parts of the file system that stay free at the default limits of the journal. */
 const unusedShares = { soft: 0.2, hard: 0.1 } as const;
 
-/** Connects the spool of slow topic subscribers with the node's disk, policies and sessions. */
+/** Connects the spool of slow topic subscribers with the node's disk and policies. */
 export function createSpool(
-  { clock, log: logger, disk, network, limits, journal, destinations }: BrokerNodeOptions,
+  { clock, log: logger, disk, limits, journal, destinations }: BrokerNodeOptions,
   ports: Pick<NodeBrokerPorts, 'limits' | 'openedLog' | 'runner'>,
 ): SpoolFiles {
   const unusedShare = Math.max(
@@ -36,8 +35,6 @@ export function createSpool(
     memoryBytes: ports.limits.spoolMemoryBytes,
     freeRoom,
     isOpenTo: (destination) => destinations?.hasSlowSubscriberPolicy?.(destination) !== true,
-    outboxOf: (session) => ports.runner().sessions.outboxes.get(session),
-    sendQueues: new SendQueues(clock, network),
     wake: () => ports.runner().wake(),
   });
 }

@@ -2,6 +2,7 @@ import { BlockedProducers } from '@lockstep/core';
 import type { AccessControl, ManagementSource, StatisticsSource } from '@lockstep/core';
 import { InputBudget, memorySteps } from '@lockstep/kernel';
 import type { Connection, InputScheduler, Random, SessionId, Timer } from '@lockstep/kernel';
+import { OpenWireConnection } from '@lockstep/openwire-server';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
   ConnectionCount,
@@ -351,6 +352,7 @@ export class ClientServer {
       isOperator: listener === null,
       usesTls: listenerProtocols[kind].hasTls,
       translatedFrom: isStomp ? undefined : listenerProtocols[kind].protocol,
+      countReleased: connection instanceof OpenWireConnection ? () => connection.countReleased() : undefined,
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(group) },
       limits: isStomp ? limits : this.#openWire.limits,
       budget: this.budget,

@@ -188,7 +188,10 @@ export class MemoryPressure {
     pool.isTight = isSlowing || this.#reading!.isResidentHigh;
     if (pool.isTight) releaseCaches();
     if (isSlowing || refusesConsumers) this.shortChecks++;
-    if (share >= memorySteps.limitingHosts) this.#compactTopics();
+    if (share >= memorySteps.limitingHosts) {
+      broker.edge.evictTopics();
+      this.#compactTopics();
+    }
     wake(isSlowing ? this.#relieve() : []);
   }
 

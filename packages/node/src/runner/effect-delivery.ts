@@ -276,6 +276,7 @@ export class EffectDelivery {
       const { effect } = next;
       if (isMessage(effect) && !this.pool.hasRoomFor(outbox, bytesOf(effect))) {
         this.#blockedOutboxes.add(outbox);
+        if (effect.type === 'deliver' && !outbox.isHeldUp) this.#holdUp(outbox, true);
         // The flush counts the session's output anew, which may show that the pool has room.
         this.#outboxesToFlush.add(outbox);
         return;
@@ -297,6 +298,14 @@ export class EffectDelivery {
       }
     }
     this.#blockedOutboxes.delete(outbox);
+    if (outbox.isHeldUp) this.#holdUp(outbox, false);
+  }
+
+  /** A topic message that waits in an outbox keeps its body in memory, where the pool does not count it. */
+  #holdUp(outbox: SessionOutbox, isHeldUp: boolean): void {
+    outbox.isHeldUp = isHeldUp;
+    this.#parts.broker.edge.holdUpTopics(outbox.session, isHeldUp);
+    if (!isHeldUp) this.#parts.wake();
   }
 
   #addToBatch(outbox: SessionOutbox, waiting: WaitingEffect, { position, size }: StoredDelivery): void {

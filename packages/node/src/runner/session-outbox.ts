@@ -44,6 +44,8 @@ export class SessionOutbox implements WatchedSession {
   unreadSinceMs: number = Infinity;
   /** The `settlementCount` of its endpoint when the pool last looked at it. */
   seenSettlements = 0;
+  /** The broker keeps the session's topic messages back: see `Edge.holdUpTopics`. */
+  isHeldUp = false;
   /** The session has ended and gets no more effects. */
   hasEnded = false;
   /** The `temporaryChanged` effects that wait here. No prefetch window limits them. */

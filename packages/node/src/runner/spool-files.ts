@@ -1,15 +1,10 @@
 import { crc32 } from 'node:zlib';
 import type { SpoolPort } from '@lockstep/core';
-import type { Clock, Disk, DiskFile, Logger, SessionId } from '@lockstep/kernel';
-
-import type { SendQueues } from './send-queues.ts';
-import type { SessionOutbox } from './session-outbox.ts';
+import type { Clock, Disk, DiskFile, Logger } from '@lockstep/kernel';
 
 const directory = 'spool';
 /** After a failed write, the spool stays empty for this long. The disk is probably full. */
 const failurePauseMs = 10_000;
-/** A client is reading if its socket has accepted output within this time. The broker asks each second. */
-const readingMs = 2000;
 
 export interface SpoolFilesParts {
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -24,8 +19,6 @@ export interface SpoolFilesParts {
    */
   readonly freeRoom: () => { readonly bytes: number } | null;
   readonly isOpenTo: (destination: string) => boolean;
-  readonly outboxOf: (session: SessionId) => SessionOutbox | undefined;
-  readonly sendQueues: Pick<SendQueues, 'isShrinking'>;
   /** Requests a turn. */
   readonly wake: () => void;
 }
@@ -78,13 +71,6 @@ export class SpoolFiles implements SpoolPort {
 
   isOpenTo(destination: string): boolean {
     return this.#parts.isOpenTo(destination);
-  }
-
-  isReading(session: SessionId): boolean {
-    const { clock, outboxOf, sendQueues } = this.#parts;
-    const outbox = outboxOf(session);
-    if (outbox === undefined || outbox.unreadSinceMs === Infinity) return false;
-    return clock.monotonicMs() - outbox.unreadSinceMs < readingMs || sendQueues.isShrinking(outbox.endpoint.client);
   }
 
   write(file: number, chunks: readonly Uint8Array[], done: (isWritten: boolean) => void): void {

@@ -95,6 +95,11 @@ export class OpenWireConnection implements Connection {
     return this.#translator.faultTolerantLogin;
   }
 
+  /** See `OpenWireTranslator.countReleased`. */
+  countReleased(): number {
+    return this.#translator.countReleased();
+  }
+
   /** Whether the transport has outlasted its last session. Another must then take the connection, or destroy it. */
   get awaitsSession(): boolean {
     return this.#handlers === noSession && this.#outputState !== 'ended';

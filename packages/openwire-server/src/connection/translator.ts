@@ -125,6 +125,12 @@ export class OpenWireTranslator {
     return this.#phase.name === 'open';
   }
 
+  /** The number of deliveries that the client holds, and that the STOMP session has forgotten. */
+  countReleased(): number {
+    const consumers = this.#phase.name === 'open' ? this.#phase.commands.consumers.list() : [];
+    return consumers.reduce((sum, { held }) => sum + held.releasedMessages, 0);
+  }
+
   /** The login of a client with `failover:`, while the STOMP session checks it; otherwise null. */
   get faultTolerantLogin(): FaultTolerantLogin | null {
     const phase = this.#phase;

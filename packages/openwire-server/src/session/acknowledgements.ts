@@ -27,7 +27,7 @@ const unmatched = new JmsRefusal(
  *   kind          the client says                                    STOMP
  *   standard      a range is done                                    an ACK for each; in a transaction, with its COMMIT
  *   individual    one message is done                                the same
- *   delivered     the application has all up to this one             NACK with `action:keep`
+ *   delivered     the application has all up to this one             NACK with `action:keep`; for a topic, an ACK
  *   redelivered   it has rolled a range back, and repeats it itself  nothing
  *   poison        its redelivery policy has given a range up         NACK with `action:dead-letter`
  *   expired       a message has expired in its buffer                the message returns, and expires by its policy

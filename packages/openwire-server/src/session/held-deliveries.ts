@@ -16,6 +16,8 @@ export interface DeliveryFacts {
 export interface HeldDelivery extends DeliveryFacts {
   /** It no longer counts in the subscription's prefetch window. */
   isKept: boolean;
+  /** The STOMP session has got its ACK ahead of the client's. Implies `isKept`. */
+  isReleased: boolean;
   /** The client has said that its application has received it. Implies `isKept`. */
   isReported: boolean;
   /** A COMMIT that acknowledges it is unanswered, so no other frame may settle it. */
@@ -37,6 +39,9 @@ export class HeldDeliveries {
   windowMessages = 0;
   windowBytes = 0;
   unreportedMessages = 0;
+  releasedMessages = 0;
+  /** The first delivery that has never been kept. */
+  firstInWindow: HeldDelivery | null = null;
   readonly #bySequence = new Map<number, HeldDelivery>();
   /** The latest delivery with each `ackId`. Null until `findLatest` is called, because most consumers never need it. */
   #byAckId: Map<string, HeldDelivery> | null = null;
@@ -50,6 +55,7 @@ export class HeldDeliveries {
       bytes,
       expiresAtMs,
       isKept: false,
+      isReleased: false,
       isReported: false,
       isCommitting: false,
       owesAck: false,
@@ -59,6 +65,7 @@ export class HeldDeliveries {
     if (this.last === null) this.first = delivery;
     else this.last.next = delivery;
     this.last = delivery;
+    this.firstInWindow ??= delivery;
     this.#bySequence.set(sequence, delivery);
     this.#byAckId?.set(ackId, delivery);
     this.windowMessages++;
@@ -96,6 +103,13 @@ export class HeldDeliveries {
     delivery.isKept = true;
     this.windowMessages--;
     this.windowBytes -= delivery.bytes;
+    while (this.firstInWindow?.isKept === true) this.firstInWindow = this.firstInWindow.next;
+  }
+
+  markReleased(delivery: HeldDelivery): void {
+    this.markKept(delivery);
+    delivery.isReleased = true;
+    this.releasedMessages++;
   }
 
   /** The session has delivered the message again, so it counts in the window again. */
@@ -116,6 +130,7 @@ export class HeldDeliveries {
     if (!this.#bySequence.delete(delivery.sequence)) return;
     if (this.#byAckId?.get(delivery.ackId) === delivery) this.#byAckId.delete(delivery.ackId);
     this.markReported(delivery);
+    if (delivery.isReleased) this.releasedMessages--;
     const { previous, next } = delivery;
     if (previous === null) this.first = next;
     else previous.next = next;

@@ -42,7 +42,13 @@ export class JmsConsumer {
   mayRollBackItself: boolean;
   readonly #context: JmsContext;
   readonly #request: SubscribeTranslation;
-  readonly #silentShare: number;
+  /** The client may stay silent for as long as it has no more unreported deliveries than this. */
+  readonly #silentMessages: number;
+  /**
+   * Its messages come from topics, and never return: the client repeats them itself. So they can be *released*, with an
+   * ACK ahead of the client's, which frees their memory. What a restricted user holds stays within its limits instead.
+   */
+  readonly #releases: boolean;
   /** `waiting`: no SUBSCRIBE is in force or unanswered, as between two attempts. */
   #state: 'waiting' | 'subscribing' | 'subscribed' | 'closed' = 'waiting';
   /** The `lockstep-pull` of a pull that has arrived before the subscription was confirmed. */
@@ -70,9 +76,11 @@ export class JmsConsumer {
     this.mayRollBackItself = context.restoration.isReplaying;
     this.#context = context;
     this.#request = request;
-    this.#silentShare = info.optimizesAcks ? silentShares.optimized : silentShares.usual;
+    this.#releases = request.getsCopies && !info.isBrowser && !context.isRestricted;
     // STOMP has no pulls for a browser. Its client also takes messages that it has not pulled.
     this.prefetch = Math.max(info.prefetch, info.isBrowser ? 1 : 0);
+    const silentShare = info.optimizesAcks ? silentShares.optimized : silentShares.usual;
+    this.#silentMessages = Math.ceil(silentShare * this.prefetch) - 1;
   }
 
   get isClosed(): boolean {
@@ -101,8 +109,8 @@ export class JmsConsumer {
     if (this.isClosed) return;
     const { destination, headers } = this.#request;
     const { prefetch } = this;
-    const window: StompHeaders[number] =
-      prefetch === 0 ? ['lockstep-pull', 'none'] : ['prefetch-count', String(prefetch)];
+    const count = this.#releases ? prefetch - this.#silentMessages : prefetch;
+    const window: StompHeaders[number] = prefetch === 0 ? ['lockstep-pull', 'none'] : ['prefetch-count', String(count)];
     this.#state = 'subscribing';
     const all: StompHeaders = [['id', this.subscription], ['destination', destination], window, ...headers];
     this.#context.stomp.write('SUBSCRIBE', all, (refusal) => {
@@ -187,12 +195,18 @@ export class JmsConsumer {
    * The client stays silent until its application has received half of its prefetch, but Lockstep's window also has a
    * limit in bytes. With messages of 100 KB, the window is full after 160 of 1,000, and both sides would wait for ever.
    * So the window is emptied whenever it may be full while the client is not yet due to send anything.
+   * The window of a topic also shrinks with the node's memory, so it has only the deliveries beyond the silent ones.
    *
    * This does not flood the node: the STOMP session passes on its output only as fast as the socket takes it.
    */
   preventStall(): void {
     const { held } = this;
-    if (held.unreportedMessages >= this.#silentShare * this.prefetch) return;
+    if (this.#releases) {
+      while (held.firstInWindow !== null && held.unreportedMessages - held.windowMessages < this.#silentMessages)
+        this.#keep(held.firstInWindow);
+      return;
+    }
+    if (held.unreportedMessages > this.#silentMessages) return;
     // Half of the limit, because the broker counts other bytes than those of the frame.
     const mayBeFull =
       held.windowMessages >= windowMessagesMax ||
@@ -225,6 +239,10 @@ export class JmsConsumer {
   }
 
   #keep(delivery: HeldDelivery): void {
+    if (this.#releases && !delivery.isKept && !delivery.isCommitting) {
+      this.writeSettlement('ACK', delivery, []);
+      return this.held.markReleased(delivery);
+    }
     // A restricted user may keep little. With a receipt, the refusal only leaves the message in the window.
     const onAnswer = this.#context.isRestricted ? (): void => {} : undefined;
     // A pulling subscription has no window.
@@ -233,7 +251,9 @@ export class JmsConsumer {
     this.held.markKept(delivery);
   }
 
-  writeSettlement(command: 'ACK' | 'NACK', { ackId }: HeldDelivery, more: StompHeaders, onAnswer?: OnAnswer): void {
+  writeSettlement(command: 'ACK' | 'NACK', delivery: HeldDelivery, more: StompHeaders, onAnswer?: OnAnswer): void {
+    const { ackId, isReleased } = delivery;
+    if (isReleased) return onAnswer?.(null);
     const headers: StompHeaders = [['subscription', this.subscription], ['message-id', ackId], ...more];
     this.#context.stomp.write(command, headers, onAnswer);
   }

@@ -42,6 +42,8 @@ export interface StompConnectionOptions extends SessionOptions {
   readonly access?: AccessControl;
   /** For display: the client's own protocol, if the connection translates it into STOMP. */
   readonly translatedFrom?: string | undefined;
+  /** The number of messages that the translation has acknowledged ahead of its client, and still keeps track of. */
+  readonly countReleased?: (() => number) | undefined;
   /** Absent: links are refused. */
   readonly onLink?: (guest: IncomingLink) => void;
   /** Sees the first chunk of input, so that it can recognise a client of another protocol. */

@@ -267,7 +267,7 @@ export class StompConnection implements SessionEndpoint {
   }
 
   get unacknowledged(): number {
-    return this.#session.context.deliveries.byAckId.size;
+    return this.#session.context.deliveries.byAckId.size + (this.#options.countReleased?.() ?? 0);
   }
 
   get subscriptionCount(): number {

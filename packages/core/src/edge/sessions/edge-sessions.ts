@@ -80,6 +80,11 @@ export class EdgeSessions {
     return session && this.#subscriptions.of(session).get(number);
   }
 
+  subscriptionsOf(id: SessionId): Iterable<SessionSubscription> {
+    const session = this.#sessions.get(id);
+    return session === undefined ? [] : this.#subscriptions.of(session).values();
+  }
+
   /** See `Edge.recheckAccess`. */
   recheckAccess(id: SessionId): void {
     const session = this.#sessions.get(id);

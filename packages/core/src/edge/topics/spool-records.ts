@@ -14,11 +14,17 @@ export interface SpoolRecord {
   readonly from: SessionKey;
 }
 
+/** The records of a block. Null: no subscriber needs that one any more. */
+export type SpoolRecords = (SpoolRecord | null)[];
+
 /** Only the process that writes a block reads it, so the format has no version. `bytes`: about the result's size. */
-export function encodeRecords(records: readonly SpoolRecord[], bytes: number): Uint8Array {
+export function encodeRecords(records: Readonly<SpoolRecords>, bytes: number): Uint8Array {
   const out = new ByteWriter(0);
   out.into(new Uint8Array(bytes), 0);
-  for (const { message, ownNumber, from } of records) {
+  for (const record of records) {
+    out.byte(record === null ? 0 : 1);
+    if (record === null) continue;
+    const { message, ownNumber, from } = record;
     out.number(ownNumber === Infinity ? 0 : ownNumber + 1);
     out.number(from);
     out.number(message.position);
@@ -36,10 +42,14 @@ export function encodeRecords(records: readonly SpoolRecord[], bytes: number): U
 }
 
 /** The messages have copies of their bytes, so that one of them does not keep the whole block alive. */
-export function decodeRecords(block: Uint8Array): SpoolRecord[] {
+export function decodeRecords(block: Uint8Array): SpoolRecords {
   const input = new ByteReader(block);
-  const records: SpoolRecord[] = [];
+  const records: SpoolRecords = [];
   while (input.at < input.end) {
+    if (input.byte() === 0) {
+      records.push(null);
+      continue;
+    }
     const ownNumber = (input.number() || Infinity) - 1;
     const from = input.number();
     const message: Message = {

@@ -26,13 +26,16 @@ const relievedShare = 0.25;
 
 /**
  * The subscribers that `relieve` may treat as slow. `stalled`: those that take no messages. `lagging`: also those that
- * take too few. `all`: every subscriber.
+ * take too few. Both spare the subscribers whose messages can move to the spool. `all`: every subscriber.
  */
 export type ReliefScope = 'stalled' | 'lagging' | 'all';
 
 /** A subscription, and its part of the memory that topic messages take. */
 export interface TopicHolding {
   readonly consumer: TopicSubscription;
+  /** For the messages themselves. */
+  messageBytes: number;
+  /** Including the subscription's own lists. */
   bytes: number;
 }
 
@@ -41,6 +44,8 @@ export type CloseSlow = (consumer: TopicSubscription, detail: string | null, eff
 
 /** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
 export class TopicFanOut {
+  /** See `Edge.needsTurn`. */
+  needsTurn = false;
   /** Consumers by the topic name or pattern to which they have subscribed. */
   readonly #topics = new Map<string, Set<TopicSubscription>>();
   readonly #index = new DestinationIndex<TopicSubscription>();
@@ -65,7 +70,9 @@ export class TopicFanOut {
     this.#filters = new TopicFilters(context.options.filterOf);
     this.#spool = new TopicSpool(context, {
       isFor: (consumer, record) => this.#isFor(consumer, record),
+      subscribersOf: (message) => this.#findSubscribers(message),
       wake: (consumer) => this.wake(consumer),
+      holdings: () => this.holdings(),
     });
   }
 
@@ -153,7 +160,7 @@ export class TopicFanOut {
   }
 
   get hasWork(): boolean {
-    return this.#awake.length > 0 || this.#spool.hasReaders;
+    return this.#awake.length > 0 || this.needsTurn || this.#spool.hasReaders;
   }
 
   /** See `Broker.nextTimerMs`. */
@@ -165,6 +172,8 @@ export class TopicFanOut {
   flush(effects: BrokerEffect[]): void {
     const { options, turnBudget: share } = this.#context;
     const behind: TopicSubscription[] = [];
+    const isContinued = this.needsTurn;
+    this.needsTurn = false;
     if (this.#spool.hasReaders) this.#disconnectSpooled(effects);
     const consumers = this.#awake;
     this.#awake = [];
@@ -180,24 +189,41 @@ export class TopicFanOut {
     }
     const slow = behind.filter((one) => this.#limitBacklog(one, options.topicBacklogBytesMax, effects));
     for (const consumer of slow) this.#disconnect(consumer, null, effects);
-    if (this.#spool.hasReaders) this.#spool.flush();
+    if (!isContinued && !this.#spool.hasReaders) return;
+    this.#spool.flush();
+    this.needsTurn ||= this.#spool.isEvicting;
   }
 
   #dispatch(consumer: TopicSubscription, effects: BrokerEffect[]): void {
     const { options, turnBudget } = this.#context;
-    for (;;) {
-      const before = effects.length;
-      consumer.dispatch(effects, options.wallMs);
-      turnBudget.spend(effects.length - before);
-      if (consumer.cursor === null) return;
-      this.#spool.refill(consumer);
-      if (!consumer.hasWork) return;
-      if (turnBudget.isSpent) return this.wake(consumer);
-    }
+    const before = effects.length;
+    const isSpooled = consumer.cursor !== null;
+    if (isSpooled) this.#spool.refill(consumer);
+    const isInterrupted = consumer.dispatch(effects, options.wallMs);
+    turnBudget.spend(effects.length - before);
+    if (!isSpooled && !isInterrupted) return;
+    this.#spool.refill(consumer);
+    if (!consumer.hasWork) return;
+    this.wake(consumer);
+    this.needsTurn = true;
+  }
+
+  /** See `TopicSubscription.holdUp`. Without a spool, the window must take what exceeds the backlog's limit. */
+  holdUp(consumer: TopicSubscription, isHeldUp: boolean): void {
+    consumer.holdUp(isHeldUp && consumer.pulls === null && this.#spool.isOpenTo(consumer));
+    if (consumer.hasWork) this.wake(consumer);
+  }
+
+  /** See `TopicSpool.evict`. */
+  evict(): void {
+    this.#spool.evict();
+    if (!this.#spool.isEvicting) return;
+    this.needsTurn = true;
+    this.#context.turns.add(this);
   }
 
   #disconnectSpooled(effects: BrokerEffect[]): void {
-    for (const [consumer, detail] of this.#spool.takeSlow()) {
+    for (const [consumer, detail] of this.#spool.check()) {
       effects.push(slowSubscriberOf(consumer, 'disconnect', consumer.waitingBytes));
       this.#disconnect(consumer, detail, effects);
     }
@@ -224,13 +250,19 @@ export class TopicFanOut {
       const first = all.length;
       let [sum, most] = [0, 0];
       for (const consumer of consumers) {
-        if (consumer.heldMessages === 0 || splitComposite(consumer.destination)[0] !== name) continue;
-        const bytes = consumer.heldBytes + Math.min(consumer.cursor?.bytes ?? 0, this.#spool.unwrittenBytes);
-        all.push({ consumer, bytes });
-        sum += bytes;
-        most = Math.max(most, bytes);
+        const { heldMessages, cursor } = consumer;
+        if ((heldMessages === 0 && cursor === null) || splitComposite(consumer.destination)[0] !== name) continue;
+        const unwrittenBytes = Math.min(cursor?.bytes ?? 0, this.#spool.unwrittenBytes);
+        const messageBytes = consumer.heldBytes - consumer.evictedBytes + unwrittenBytes;
+        const places = heldMessages + (cursor === null ? 0 : cursor.evicted.size + cursor.blocks.size);
+        all.push({ consumer, messageBytes, bytes: places * placeBytes });
+        sum += messageBytes;
+        most = Math.max(most, messageBytes);
       }
-      for (const one of all.slice(first)) one.bytes = (one.bytes * most) / sum + one.consumer.heldMessages * placeBytes;
+      for (const one of sum === 0 ? [] : all.slice(first)) {
+        one.messageBytes *= most / sum;
+        one.bytes += one.messageBytes;
+      }
     }
     return all;
   }
@@ -246,8 +278,11 @@ export class TopicFanOut {
    */
   relieve(scope: ReliefScope, keptBytes: number, effects: BrokerEffect[]): void {
     const nowMs = this.#context.options.monotonicMs();
-    const isChosen = ({ consumer }: TopicHolding): boolean =>
-      consumer.measureStall(nowMs) >= stallMs || scope === 'all' || (scope === 'lagging' && !consumer.hasWork);
+    const isChosen = ({ consumer }: TopicHolding): boolean => {
+      if (scope === 'all') return true;
+      if (this.#spool.isOpenTo(consumer)) return false;
+      return consumer.measureStall(nowMs) >= stallMs || (scope === 'lagging' && !consumer.hasWork);
+    };
     const chosen = this.holdings().filter(isChosen);
     const total = chosen.reduce((sum, { bytes }) => sum + bytes, 0);
     let left = total > keptBytes ? relievedShare * total : 0;

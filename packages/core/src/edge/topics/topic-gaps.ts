@@ -1,4 +1,5 @@
 import type { Message } from '../../model/effects.ts';
+import type { HeldMessage } from './evicted-message.ts';
 
 /**
  * Finds the messages that follow a gap in one topic subscription. Such a message has `gap:true` in each of its
@@ -6,7 +7,7 @@ import type { Message } from '../../model/effects.ts';
  */
 export class TopicGaps {
   /** The messages that follow a gap, while they wait or are unsettled. */
-  readonly #marked = new Set<Message>();
+  readonly #marked = new Set<HeldMessage>();
   /** There is a gap before the backlog's first message. */
   #isAtFront = false;
   /** There is a gap behind the backlog's last message. */
@@ -57,8 +58,13 @@ export class TopicGaps {
     return this.#marked.has(message);
   }
 
+  /** The message has been evicted, or has returned to memory. */
+  replace(before: HeldMessage, after: HeldMessage): void {
+    if (this.#marked.delete(before)) this.#marked.add(after);
+  }
+
   /** The message is settled for good. */
-  forget(message: Message): void {
+  forget(message: HeldMessage): void {
     this.#marked.delete(message);
   }
 }

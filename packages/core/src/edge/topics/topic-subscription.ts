@@ -13,95 +13,16 @@ import type { LocalCopySubscription } from '../queues/local-copy-subscription.ts
 import type { PullState } from '../queues/pull-state.ts';
 import type { RetainedReplay } from '../streams/retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import { DeliveredMessages } from './delivered-messages.ts';
+import type { Delivery } from './delivered-messages.ts';
+import { EvictedMessage } from './evicted-message.ts';
+import type { HeldMessage } from './evicted-message.ts';
 import type { SpoolCursor } from './spool-cursor.ts';
 import { TopicGaps } from './topic-gaps.ts';
 import type { TopicFilter } from './topic-filters.ts';
 
-/** From this length on, if most delivered messages in the list are settled, the others move to `#stragglers`. */
-const sparseLengthMin = 1024;
-
-interface Delivery {
-  readonly message: Message;
-  readonly count: number;
-}
-
-/** Unacknowledged messages of a topic subscription, by delivery tag. Tags increase by one. */
-class DeliveredMessages {
-  /** Starts with the message of `#firstTag`; null: settled. */
-  readonly #messages: (Message | null)[] = [];
-  #firstTag: number;
-  /** The messages in `#messages` that are not settled. */
-  #listed = 0;
-  /**
-   * Unsettled messages below `#firstTag`, by tag. In `#messages`, a message that is never settled would keep the slots
-   * of all later messages alive.
-   */
-  #stragglers: Map<number, Message> | null = null;
-  /** Delivery counts of redelivered messages, by tag. */
-  readonly #counts = new Map<number, number>();
-
-  constructor(firstTag: number) {
-    this.#firstTag = firstTag;
-  }
-
-  get nextTag(): number {
-    return this.#firstTag + this.#messages.length;
-  }
-
-  /** `count`: deliveries of the message, including this one. Returns its tag. */
-  add(message: Message, count: number): number {
-    const tag = this.nextTag;
-    if (this.#messages.length >= sparseLengthMin && this.#messages.length > 4 * this.#listed) this.#moveStragglers();
-    this.#messages.push(message);
-    this.#listed++;
-    if (count > 1) this.#counts.set(tag, count);
-    return tag;
-  }
-
-  /** Null: the tag is unknown or already settled. */
-  find(tag: number): Message | null {
-    return (tag < this.#firstTag ? this.#stragglers?.get(tag) : this.#messages[tag - this.#firstTag]) ?? null;
-  }
-
-  /** Like `find`, but removes the message. */
-  take(tag: number): Delivery | null {
-    const messages = this.#messages;
-    const message = (tag < this.#firstTag ? this.#stragglers?.get(tag) : messages[tag - this.#firstTag]) ?? null;
-    if (message === null) return null;
-    const count = this.#counts.get(tag) ?? 1;
-    if (count > 1) this.#counts.delete(tag);
-    if (tag < this.#firstTag) this.#stragglers!.delete(tag);
-    else {
-      messages[tag - this.#firstTag] = null;
-      this.#listed--;
-      if (messages[0] === null) this.#dropSettledPrefix();
-    }
-    return { message, count };
-  }
-
-  list(): Message[] {
-    return [...(this.#stragglers?.values() ?? []), ...this.#messages.filter((message) => message !== null)];
-  }
-
-  #moveStragglers(): void {
-    for (const [i, message] of this.#messages.entries())
-      if (message !== null) (this.#stragglers ??= new Map()).set(this.#firstTag + i, message);
-    this.#firstTag += this.#messages.length;
-    this.#messages.length = 0;
-    this.#listed = 0;
-  }
-
-  #dropSettledPrefix(): void {
-    const messages = this.#messages;
-    let settled = 1;
-    while (messages[settled] === null) settled++;
-    if (settled < 64 && settled < messages.length) return;
-    // Unlike `splice`, `pop` keeps the array's memory for the next message.
-    if (messages.length === 1) messages.pop();
-    else messages.splice(0, settled);
-    this.#firstTag += settled;
-  }
-}
+/** The most that a subscription delivers in the first turn after its session's output was held up. */
+const resumedBytes = 64 * 1024;
 
 /** First tag of live messages in a subscription with a replay. Lower tags belong to the replay. */
 export const firstLiveTag: number = 2 ** 40;
@@ -122,8 +43,10 @@ export class TopicSubscription {
   readonly pendingMessagesMax: number;
   /** False: its user is restricted, or it has asked for the newest messages. */
   readonly maySpool: boolean;
-  /** Null: all its waiting messages are in memory. `TopicSpool` sets it. */
+  /** Null: all its messages are in memory. `TopicSpool` sets it. */
   cursor: SpoolCursor | null = null;
+  /** The part of `heldBytes` that has left the memory: unsettled messages that were evicted. */
+  evictedBytes = 0;
   /** Null: the subscription has a prefetch window. */
   readonly pulls: PullState | null;
   /** Session whose messages the subscription excludes; 0: none. */
@@ -151,6 +74,10 @@ export class TopicSubscription {
    */
   #replay: { readonly source: RetainedReplay; readonly subscription: LocalCopySubscription } | null = null;
   #isLive = true;
+  /** See `holdUp`. */
+  #isHeldUp = false;
+  /** The most that one call of `dispatch` delivers. It doubles whenever it is reached. */
+  #turnBytesMax: number = Infinity;
   #seen: { readonly progress: number; readonly atMs: number } | null = null;
   /** Set by the fan-out while the consumer is in its list of consumers with work. */
   isAwake = false;
@@ -200,17 +127,17 @@ export class TopicSubscription {
     return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
   }
 
-  /** The number of messages in memory that wait for this subscription, or that its client has not settled. */
+  /** The number of messages in the backlog, and of those that its client has not settled. */
   get heldMessages(): number {
     return this.#window.messages + this.#backlog.size + this.#returned.size;
   }
 
-  /** Returns the `heldMessages`. */
+  /** Returns the `heldMessages` that are in memory. */
   listHeld(): readonly Message[] {
     const held = this.#delivered.list();
     for (let i = 0; i < this.#returned.size; i++) held.push(this.#returned.at(i)!.message);
     for (let i = 0; i < this.#backlog.size; i++) held.push(this.#backlog.at(i)!);
-    return held;
+    return held.filter((message): message is Message => !(message instanceof EvictedMessage));
   }
 
   /** Memory that `heldMessages` take. Other subscriptions can hold the same ones. */
@@ -225,19 +152,25 @@ export class TopicSubscription {
    */
   measureStall(nowMs: number): number {
     const progress = 2 * this.progress - this.unsettled;
-    const waitsForNode = this.hasWork || (this.isLoading && this.#backlog.size === 0);
+    const waitsForNode = this.hasWork || (this.isLoading && this.needsSpool);
     if (this.#seen?.progress !== progress || waitsForNode) this.#seen = { progress, atMs: nowMs };
     return nowMs - this.#seen.atMs;
-  }
-
-  /** The next call of `measureStall` returns 0. */
-  resetStall(): void {
-    this.#seen = null;
   }
 
   /** Whether its next messages are being read from the disk. */
   get isLoading(): boolean {
     return this.cursor?.waitsFor === 'disk';
+  }
+
+  /** Whether its next message, if it has one, must come from the spool. */
+  get needsSpool(): boolean {
+    const returned = this.#returned.peek();
+    return returned === undefined ? this.#backlog.size === 0 : returned.message instanceof EvictedMessage;
+  }
+
+  /** Whether the spool may have messages that the client has got before. */
+  get mayHaveEvicted(): boolean {
+    return this.evictedBytes > 0 || this.#returned.size > 0;
   }
 
   get backlogMessages(): number {
@@ -265,8 +198,28 @@ export class TopicSubscription {
   }
 
   get hasWork(): boolean {
-    const hasMessage = this.#backlog.size + this.#returned.size > 0 || this.cursor?.isReady === true;
-    return this.#isLive && hasMessage && this.#window.hasCapacity && this.pulls?.wantsMessage !== false;
+    const { cursor } = this;
+    const hasMessage = cursor === null ? this.#backlog.size + this.#returned.size > 0 : this.#hasMessageBefore(cursor);
+    return hasMessage && this.isOpen;
+  }
+
+  #hasMessageBefore({ waitsFor, isReady }: SpoolCursor): boolean {
+    if (!this.needsSpool) return true;
+    return this.#returned.size > 0 ? waitsFor === null || waitsFor === 'memory' : isReady;
+  }
+
+  /** Whether its client would get a message at once. */
+  get isOpen(): boolean {
+    return this.#isLive && !this.#isHeldUp && this.#window.hasCapacity && this.pulls?.wantsMessage !== false;
+  }
+
+  /**
+   * The node has no room for the session's output, or has room again. Meanwhile the messages stay here, from where they
+   * can move to the spool.
+   */
+  holdUp(isHeldUp: boolean): void {
+    this.#isHeldUp = isHeldUp;
+    if (isHeldUp) this.#turnBytesMax = resumedBytes;
   }
 
   /** Delivers the retained messages; null: there is no replay. */
@@ -316,15 +269,65 @@ export class TopicSubscription {
     this.isGone = true;
     while (this.#backlog.size + this.#returned.size > 0) {
       const message = this.#returned.shift()?.message ?? this.#backlog.shift()!;
+      if (message instanceof EvictedMessage) message.release();
       if (isSlow) this.#onDrop(message.destination, 'disconnected', this.session);
     }
     // The topics of spooled messages are known only on the disk, so these count under the name of the subscription.
     const spooled = isSlow ? (this.cursor?.messages ?? 0) : 0;
     if (spooled > 0) this.#onDrop(splitComposite(this.destination)[0]!, 'disconnected', this.session, spooled);
+    if (this.evictedBytes > 0)
+      for (const message of this.#delivered.list()) if (message instanceof EvictedMessage) message.release();
+    this.evictedBytes = 0;
     this.#gaps = null;
     this.#delivered = new DeliveredMessages(this.#delivered.nextTag);
     this.#backlogBytes = 0;
     this.#oversized = null;
+  }
+
+  /**
+   * Replaces the unsettled messages by what `evictOne` returns. `includesBacklog`: the backlog also moves, to the front
+   * of the cursor.
+   */
+  evict(evictOne: (message: Message) => EvictedMessage, includesBacklog: boolean): void {
+    const replace = (message: HeldMessage): EvictedMessage => {
+      if (message instanceof EvictedMessage) return message;
+      const evicted = evictOne(message);
+      this.#gaps?.replace(message, evicted);
+      return evicted;
+    };
+    this.#delivered.replaceAll(replace);
+    this.evictedBytes = this.#window.bytes + this.#window.messages * memoryOverheadBytes;
+    for (let i = 0; i < this.#returned.size; i++)
+      this.#returned.at(i)!.message = replace(this.#returned.at(i)!.message);
+    if (!includesBacklog) return;
+    const backlog = new Fifo<EvictedMessage>();
+    while (this.#backlog.size > 0) backlog.push(replace(this.#backlog.shift()!));
+    this.#backlogBytes = 0;
+    this.#oversized = null;
+    this.cursor!.prepend(backlog);
+  }
+
+  /** An evicted message of the backlog has been read. */
+  restore(evicted: EvictedMessage, message: Message): void {
+    this.#backlog.push(message);
+    this.#backlogBytes += evicted.bytes;
+    this.#gaps?.replace(evicted, message);
+    evicted.release();
+  }
+
+  /** Takes back the first returned messages that were evicted. Returns the next one if it must be read from the disk. */
+  restoreReturned(): EvictedMessage | null {
+    for (let i = 0; i < this.#returned.size; i++) {
+      const returned = this.#returned.at(i)!;
+      const evicted = returned.message;
+      if (!(evicted instanceof EvictedMessage)) break;
+      const message = evicted.find();
+      if (message === null) return i === 0 ? evicted : null;
+      returned.message = message;
+      this.#gaps?.replace(evicted, message);
+      evicted.release();
+    }
+    return null;
   }
 
   #subtract(message: Message): void {
@@ -365,6 +368,8 @@ export class TopicSubscription {
     if (delivered === null) return;
     const { message, count } = delivered;
     if (this.#window.kept !== null) this.#window.endKeep(tag);
+    const isEvicted = message instanceof EvictedMessage;
+    if (isEvicted) this.evictedBytes -= message.bytes;
     this.#window.remove(messageBytes(message));
     if (this.cursor?.waitsFor === 'memory') this.cursor.waitsFor = null;
     if (outcome === 'return') return this.#returned.push({ message, count });
@@ -373,6 +378,7 @@ export class TopicSubscription {
     if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
       return this.#returned.push({ message, count: count + 1 });
     this.#gaps?.forget(message);
+    if (isEvicted) message.release();
     if (comesBack || outcome === 'discard' || outcome === 'dead-letter')
       this.#onDrop(message.destination, 'rejected', this.session);
   }
@@ -383,13 +389,19 @@ export class TopicSubscription {
     if (message !== null) this.#window.keep(tag, messageBytes(message));
   }
 
-  /** `now` is called only for messages that can expire. */
-  dispatch(effects: BrokerEffect[], now: () => number): void {
-    if (!this.#isLive) return;
+  /** `now` is called only for messages that can expire. True: it has left messages for the next turn. */
+  dispatch(effects: BrokerEffect[], now: () => number): boolean {
+    if (!this.#isLive || this.#isHeldUp) return false;
+    let bytes = 0;
     while (this.#window.hasCapacity && this.pulls?.wantsMessage !== false) {
+      if (bytes >= this.#turnBytesMax) {
+        this.#turnBytesMax *= 2;
+        return true;
+      }
+      if (this.cursor !== null && this.needsSpool) return false;
       const returned = this.#returned.shift();
-      const message = returned?.message ?? this.#backlog.shift();
-      if (message === undefined) return;
+      const message = (returned?.message as Message | undefined) ?? this.#backlog.shift();
+      if (message === undefined) return false;
       if (returned === undefined) this.#subtract(message);
       const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
       if (expiresAtMs !== 0 && expiresAtMs <= now()) {
@@ -399,7 +411,9 @@ export class TopicSubscription {
       }
       const deliveryCount = returned?.count ?? 1;
       const tag = this.#delivered.add(message, deliveryCount);
-      this.#window.add(messageBytes(message));
+      const size = messageBytes(message);
+      this.#window.add(size);
+      bytes += size;
       this.pulls?.answer();
       const { session, subscription } = this;
       const redelivered = deliveryCount > 1 || message.isRepeated === true;
@@ -407,9 +421,11 @@ export class TopicSubscription {
       const isGap = this.#gaps?.follows(message, returned === undefined) === true;
       effects.push(isGap ? { ...delivery, isGap } : delivery);
     }
+    return false;
   }
 }
 
-function messageBytes({ headerBlock, body }: Message): number {
-  return headerBlock.length + body.length;
+function messageBytes(message: HeldMessage): number {
+  if (message instanceof EvictedMessage) return message.bytes - memoryOverheadBytes;
+  return message.headerBlock.length + message.body.length;
 }
