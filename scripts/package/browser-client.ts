@@ -6,18 +6,18 @@ import { packageSources } from './package-sources.ts';
 
 /** Properties that neither programs nor the browser use, so that the minifier may shorten them. */
 const internalNames = `
-  ackId answer aside attemptOf atTurnEnd bodyLength bufferedBytes changed clock command connectedHeader connection
-  continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch findSizeRefusal finish
-  finishAll frameEnd frameFor frames freePlace getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded
-  hasPlace hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled isConfirmed isCurrent
-  isEstablished isFull isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated
-  isRevoked isSettled isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun lacks
-  listen makeRoom markAnswered markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset
-  noteChange noteReceived noteSent noteUnconfirmed notify onFailedAttempt onReceipt onSilent openFirst ordinal
-  pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection rejectionHeaders renew report
-  retry runDueTimers runOf sender sendHeartBeat sending sendMs setReading setTimer settle source stopAll stopListening
-  subscribesToReplies suspend takeMessages transport transportHandlers waitForDrain waitsSinceMs wallMs writeMessage
-  writeWithReceipt
+  accept ackId acknowledge answer aside attemptOf atTurnEnd bodyLength bufferedBytes clock command connectedHeader
+  connection continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch
+  findSizeRefusal finish finishAll frameEnd frameFor frames freePlace getToken handleClose handleLoss handleReceipt
+  hasCopyOf hasEnded hasPlace hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isAutomatic
+  isCancelled isConfirmed isCurrent isEstablished isInDoubt isInTransaction isLockstep isMidFrame isPlain isReader
+  isRejected isRepeatable isRepeated isRevoked isSettled isStale isStopped isStopping isUnstored isWithdrawn isWritten
+  jobIndex jobRun lacks listen makeRoom markAnswered markCommitted markRefused markSettled maxReconnectDelayMs
+  monotonicMs nextOffset noteChange noteReceived noteSent noteTaken noteUnconfirmed notify onFailedAttempt onReceipt
+  onSilent openFirst ordinal pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection
+  rejectionHeaders renew report retry runDueTimers runOf sender sendHeartBeat sending sendMs setReading setTimer settle
+  source stopAll stopListening subscribesToReplies suspend takeMessages topicRetries transport transportHandlers
+  waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
 `
   .trim()
   .split(/\s+/);

@@ -1,3 +1,4 @@
+import { automaticAckHeaders } from './automatic-acks.ts';
 import { checkDestination } from './check-arguments.ts';
 import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
@@ -10,6 +11,7 @@ import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
+import type { IncomingMessage } from './incoming-message.ts';
 import type { AcknowledgedBy } from './message-stream.ts';
 import type { ClientRequest } from './request-queue.ts';
 
@@ -29,10 +31,6 @@ interface ActiveSubscription {
 const defaultPrefetch = 100;
 const OFFSET = 'x-stream-offset';
 const ORIGIN = 'x-stream-origin';
-/**
- * Reading stops at this estimate of the memory for messages that the program has not read, and goes on at half of it.
- */
-const bufferBytesMax = 16 * 1024 * 1024;
 
 /** The subscriptions of a client, which outlive its connections. */
 export class ClientSubscriptions {
@@ -44,26 +42,19 @@ export class ClientSubscriptions {
    */
   readonly #ending = new Map<string, Promise<unknown>>();
   readonly #broker: () => BrokerAbilities;
-  #bufferedBytes = 0;
-  #isFull = false;
-  readonly #onRelief: () => void;
+  readonly #acknowledge: (message: IncomingMessage) => boolean;
 
-  /** `onRelief`: the program has read enough, or waits for a message, so that reading should go on. */
+  /** `acknowledge`: see `AutomaticAcksPorts`. */
   constructor(
     clock: ClientClock,
     submit: (request: ClientRequest) => Promise<void>,
-    onRelief: () => void,
+    acknowledge: (message: IncomingMessage) => boolean,
     broker: () => BrokerAbilities,
   ) {
     this.#broker = broker;
     this.#clock = clock;
     this.#submit = submit;
-    this.#onRelief = onRelief;
-  }
-
-  /** Whether reading should stop. */
-  get isFull(): boolean {
-    return this.#isFull && ![...this.#active.values()].some(({ stream }) => stream.isStarving);
+    this.#acknowledge = acknowledge;
   }
 
   get(id: string): MessageStream | undefined {
@@ -86,17 +77,20 @@ export class ClientSubscriptions {
     checkNotAborted(signal);
     const id = this.#active.has(askedId) ? this.#replaceId(call, askedId, ownId, given) : askedId;
     const stream = new MessageStream(id, destination, ack, this.#clock, {
-      changed: (bytes) => this.#countBuffered(bytes),
+      acknowledge: this.#acknowledge,
       drain: () => this.#drain(id),
       unsubscribe: () => this.#remove(id),
     });
-    const headers = subscribeHeaders(call, id, destination, options, given);
+    const { isLockstep } = this.#broker();
+    const more = ack === 'auto' ? automaticAckHeaders(given, isLockstep) : given;
+    const headers = subscribeHeaders(call, id, destination, options, more);
     // Lockstep's RECEIPT tells whether the queue is a stream, but RabbitMQ's does not. So the headers of the SUBSCRIBE
     // count too.
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
     );
     stream.isDurable = isDurable(headers);
+    stream.isPlain = isLockstep && !stream.isDurable && !hasHeader(headers, 'x-queue-name');
     const onReceipt = (receipt: ReceivedFrame): void =>
       stream.handleReceipt(readOffset(receipt), receipt.header(ORIGIN) ?? null, receipt.header('gap') === 'true');
     const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt } as const;
@@ -214,14 +208,6 @@ export class ClientSubscriptions {
     subscription?.retry?.cancel();
     this.#active.delete(id);
   }
-
-  #countBuffered(bytes: number): void {
-    this.#bufferedBytes += bytes;
-    const wasFull = this.#isFull;
-    if (this.#bufferedBytes > bufferBytesMax) this.#isFull = true;
-    else if (this.#bufferedBytes <= bufferBytesMax / 2) this.#isFull = false;
-    if (wasFull) this.#onRelief();
-  }
 }
 
 function subscribeHeaders(
@@ -233,11 +219,11 @@ function subscribeHeaders(
 ): HeaderList {
   const { ack = 'client-individual', prefetch = defaultPrefetch } = options;
   const names = ['prefetch-count', 'activemq.prefetchSize'];
-  const limits = ack === 'auto' || prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
+  const limits = prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
   return [
     ['id', id],
     ['destination', destination],
-    ['ack', ack],
+    ['ack', ack === 'auto' ? 'client' : ack],
     ...limits.map((name) => [name, String(prefetch)] as const),
     ...(options.from === undefined ? [] : startHeaders(call, options.from)),
     ...given.filter(([name]) => name !== 'id'),

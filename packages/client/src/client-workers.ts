@@ -5,6 +5,7 @@ import { HandlerTurns } from './handler-turns.ts';
 import { JobWorker } from './job-worker.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { Responder } from './responder.ts';
+import { TopicRetries } from './topic-retries.ts';
 import type { SubscribeOptions } from './api/receiving.ts';
 import type { ClientWorker, Job, MessageHandler, RespondOptions, WorkOptions } from './api/workers.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
@@ -65,7 +66,8 @@ export class ClientWorkers {
       ...retryingRunner(this.#ports.attemptOf(handler, options, report), report),
       isKeyTaken: (job: Job) => this.#ports.hasKey(job.destination, job.key!).catch(() => false),
     };
-    return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner);
+    const retries = new TopicRetries(this.#ports.clock, toHeaderList(headers), report);
+    return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner, retries);
   }
 
   async respond(destination: string, handler: MessageHandler, options: RespondOptions): Promise<ClientWorker> {
@@ -97,6 +99,7 @@ export class ClientWorkers {
     options: RespondOptions,
     concurrency: number,
     runner: JobRunner,
+    topicRetries: TopicRetries | null = null,
   ): Promise<ClientWorker> {
     const { prefetch = concurrency } = options;
     checkCount(call, 'concurrency', concurrency);
@@ -107,6 +110,7 @@ export class ClientWorkers {
       const message = `${call}: ${destination} is a stream, which delivers no message again`;
       throw new StompClientError('misuse', message, undefined, 'Use read, or an ordinary queue.');
     }
+    messages.topicRetries = topicRetries;
     if (this.#isClosing) messages.stop();
     const settings = { concurrency, hasOnError: options.onError !== undefined };
     const worker = new JobWorker(messages, settings, runner, this.#turns, () => this.#pause(refusalPauseMs));

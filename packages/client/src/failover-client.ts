@@ -72,7 +72,8 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
   /** Counts the connections. */
   #epoch = 0;
   #lastId = 0;
-  #isPaused = false;
+  /** The number of the last connection that has been given a DISCONNECT. */
+  #endedEpoch = 0;
   #isClosing = false;
   #disconnected: Promise<void> | null = null;
   /** Resolves when the sockets of the closed client are gone. */
@@ -96,7 +97,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     this.#subscriptions = new ClientSubscriptions(
       runtime.clock,
       (request) => this.enqueue(request),
-      () => this.#controlFlow(),
+      (message) => this.#acknowledgeNow(message),
       () => this.broker,
     );
     this.#openRequests = new OpenRequests(runtime.clock, (request, signal) => this.enqueue(request, signal));
@@ -278,6 +279,9 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
   }
 
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
+    const stream = message.source as MessageStream;
+    if (command === 'NACK' && stream.topicRetries && stream.isUnstored(message))
+      return this.#rejectInTopic(message, headers, stream);
     const frame = this.#settleFrame(message, command, headers);
     if (frame === null) return Promise.resolve(false);
     this.#subscriptions.get(message.source.id)?.dropCopiesOf(message);
@@ -294,15 +298,49 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     );
   }
 
+  async #rejectInTopic(message: IncomingMessage, headers: HeaderList, stream: MessageStream): Promise<boolean> {
+    const send = async (given: HeaderList): Promise<boolean> => {
+      const frame = this.#settleFrame(message, 'NACK', given);
+      if (frame === null) return false;
+      return this.enqueue({ frames: [frame], isRepeatable: false }).then(
+        () => true,
+        (error: StompClientError) => (error.code === 'refused' ? Promise.reject(error) : false),
+      );
+    };
+    try {
+      // `onError` may stop the worker, which must find the message marked as rejected.
+      await Promise.resolve();
+      const isConfirmed = await stream.topicRetries!.reject(message, headers, stream.hasEnded, send);
+      if (isConfirmed && !message.isStale) this.#markSettled(message);
+      return isConfirmed;
+    } catch (error) {
+      message.markRefused();
+      throw error;
+    }
+  }
+
   /** Sends the frames that would wait for the end of this turn of the event loop. */
   flush(): void {
     this.#connection?.flush();
   }
 
-  /** Makes room for the next message of a stream. Nothing depends on this ACK, so it asks for no receipt. */
+  /** Makes room in a prefetch window. Nothing waits for this ACK, so it asks for no receipt. */
   makeRoom(message: IncomingMessage): void {
     const frame = this.#settleFrame(message, 'ACK', NO_HEADERS);
     if (frame !== null) this.#connection!.write(frame.command, frame.headers);
+  }
+
+  /** The broker ignores an ACK that follows a DISCONNECT. */
+  #acknowledgeNow(message: IncomingMessage): boolean {
+    if (message.epoch === this.#endedEpoch || !this.#isHeld(message)) return false;
+    this.makeRoom(message);
+    this.flush();
+    return true;
+  }
+
+  #sendDisconnect(): Promise<void> {
+    this.#endedEpoch = this.#epoch;
+    return ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
   }
 
   #subscribe(
@@ -318,7 +356,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     this.#isClosing = true;
     const timeoutMs = Math.min(this.#options.connectTimeoutMs ?? defaultConnectTimeoutMs, closeTimeoutMsMax);
     const timer = this.#runtime.clock.setTimer(timeoutMs, () => this.#finish(null));
-    await ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
+    await this.#sendDisconnect();
     timer.cancel();
   }
 
@@ -340,9 +378,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
       const sizeRefusal = this.broker.findSizeRefusal(frame);
       if (sizeRefusal !== null) return Promise.reject(sizeRefusal);
     }
-    const done = this.#requests.submit(request, signal);
-    this.#controlFlow();
-    return done;
+    return this.#requests.submit(request, signal);
   }
 
   /** Like `enqueue`, for a SEND with a key. */
@@ -406,7 +442,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
    */
   async #reconnect(cause: StompClientError): Promise<void> {
     const epoch = this.#epoch;
-    await ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
+    await this.#sendDisconnect();
     if (this.isCurrent(epoch)) this.dropConnection(cause);
   }
 
@@ -450,7 +486,6 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
   #use(connection: ProgramConnection): void {
     if (this.#isClosed) return connection.destroy();
     this.#connection = connection;
-    this.#isPaused = false;
     this.#epoch++;
     this.broker = new BrokerAbilities(connection);
     this.noteChange(false);
@@ -483,7 +518,6 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     else if (this.broker.continuesAfterRefusal && frame.header('refused') !== undefined) {
       this.#requests.answer(frame, toClientError(frame));
     } else this.#handleLastError(frame);
-    this.#controlFlow();
   }
 
   /** The broker closes the connection after this ERROR. */
@@ -501,19 +535,6 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     const stream = this.#subscriptions.get(id);
     if (stream !== undefined) stream.push(new IncomingMessage(frame, stream, this.#epoch, this));
     else if (id === REPLIES) this.#openRequests.deliver(new IncomingMessage(frame, REPLY_SOURCE, this.#epoch, this));
-  }
-
-  /**
-   * Stops reading from the socket while the subscriptions' buffers are full, unless the client waits for a receipt or a
-   * reply, or is closing.
-   */
-  #controlFlow(): void {
-    const mustRead = this.#requests.size > 0 || this.#openRequests.size > 0 || this.#isClosing;
-    const isPaused = !mustRead && this.#subscriptions.isFull;
-    if (isPaused === this.#isPaused) return;
-    this.#isPaused = isPaused;
-    if (isPaused) this.#connection?.pause();
-    else this.#connection?.resume();
   }
 
   #handleLoss(cause: StompClientError): void {

@@ -27,6 +27,8 @@ export interface SourceSubscription {
   readonly id: string;
   /** True if the subscription reads a stream. */
   readonly isReader: boolean;
+  /** True with `ack: 'auto'`, where the program has nothing to settle. */
+  readonly isAutomatic?: boolean;
   /**
    * The broker to which the offsets of the current connection belong. The first messages can arrive before the RECEIPT
    * that names this broker.
@@ -220,7 +222,7 @@ export class IncomingMessage implements Job {
     return repetition;
   }
 
-  /** A transaction has acknowledged or rejected the message. */
+  /** A transaction has acknowledged or rejected the message, or the client does so for `ack: 'auto'`. */
   markCommitted(command: 'ACK' | 'NACK'): void {
     this.#settled ??= CONFIRMED;
     this.isRejected ||= command === 'NACK';

@@ -1,3 +1,4 @@
+import { AutomaticAcks } from './automatic-acks.ts';
 import { Backlog } from './backlog.ts';
 import { FORGET, RELEASE } from './incoming-message.ts';
 import { isTopicAddress } from './topic-gaps.ts';
@@ -6,6 +7,7 @@ import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './ap
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage, SourceSubscription } from './incoming-message.ts';
+import type { TopicRetries } from './topic-retries.ts';
 
 interface Reader {
   readonly resolve: (result: IteratorResult<ReceivedMessage, undefined>) => void;
@@ -13,8 +15,8 @@ interface Reader {
 }
 
 export interface MessageStreamEvents {
-  /** Called when the buffer has grown or shrunk by this number of bytes, or a reader has started. */
-  changed(bytes: number): void;
+  /** See `AutomaticAcksPorts`. */
+  acknowledge(message: IncomingMessage): boolean;
   /** Asks the broker for no more messages. Returns false if the broker does not know `drain`, as other products do not. */
   drain(): boolean;
   /** The program has ended the subscription. */
@@ -22,7 +24,7 @@ export interface MessageStreamEvents {
 }
 
 /**
- * Who acknowledges the messages: the broker when it sends them; the program, in one of two modes; a worker, whose jobs
+ * Who acknowledges the messages: the client when they enter the buffer; the program, in one of two modes; a worker, whose jobs
  * may take any time after a stop; or the subscription itself, when the program takes them.
  */
 export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | 'subscription';
@@ -38,6 +40,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   isReader = false;
   /** The broker keeps the messages of topics for it between two connections. */
   isDurable = false;
+  /** Its messages come straight from Lockstep's topics, if they name one: no queue or stream holds them. */
+  isPlain = false;
+  /** Set for a worker of `work`. */
+  topicRetries: TopicRetries | null = null;
   /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
   nextOffset: number | null = null;
   /** The broker to which `nextOffset` belongs; null: no RECEIPT has named an origin. */
@@ -55,6 +61,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
+  readonly #automaticAcks: AutomaticAcks | null = null;
   #messages = new Backlog<IncomingMessage>();
   #bufferedBytes = 0;
   /**
@@ -89,10 +96,21 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#ack = ack;
     this.#clock = clock;
     this.#events = events;
+    if (ack !== 'auto') return;
+    this.#automaticAcks = new AutomaticAcks(clock, {
+      bufferedBytes: () => this.#bufferedBytes,
+      isUnstored: (message) => this.isUnstored(message),
+      acknowledge: (message) => events.acknowledge(message),
+      accept: (message) => this.#accept(message),
+    });
   }
 
   get hasEnded(): boolean {
     return this.#end !== undefined;
+  }
+
+  get isAutomatic(): boolean {
+    return this.#ack === 'auto';
   }
 
   get hasWorker(): boolean {
@@ -100,8 +118,13 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   /** The program waits for a message. */
-  get isStarving(): boolean {
+  get #isStarving(): boolean {
     return this.#readers.length > 0;
+  }
+
+  /** Whether the message is from a plain topic of Lockstep, which neither delays nor keeps what a client returns. */
+  isUnstored(message: IncomingMessage): boolean {
+    return this.isPlain && !this.isReader && isTopicAddress(message.destination);
   }
 
   /** The broker has confirmed the subscription. Its first messages may have come before. */
@@ -119,27 +142,37 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(message);
     if (this.#end !== undefined) return this.#release(message);
     if (this.#owesGap && isTopicAddress(message.destination)) [message.followsLoss, this.#owesGap] = [true, false];
-    if (this.#ack === 'auto') this.#pass(message);
+    if (this.#automaticAcks === null) this.#accept(message);
+    else this.#automaticAcks.add(message);
+  }
+
+  /** Hands the message to a waiting reader, or adds it to the buffer. */
+  #accept(message: IncomingMessage): void {
+    if (this.#ack === 'auto') {
+      this.#pass(message);
+      message.markCommitted('ACK');
+    }
     const isCopy = this.hasWorker && message.redelivered;
     const behindJob = isCopy ? this.#supersede(message) : undefined;
-    const group = behindJob ?? (this.isStarving ? this.#findBusyGroup(message) : undefined);
+    const group = behindJob ?? (this.#isStarving ? this.#findBusyGroup(message) : undefined);
     const reader = group === undefined ? this.#readers.shift() : undefined;
     if (reader !== undefined) return reader.resolve({ done: false, value: this.#handOver(message) });
     if (isCopy) this.#copies.set(message.ackId, { last: message, isSettled: false });
     (group ?? this.#messages).push(message);
     this.#bufferedBytes += message.size;
-    this.#events.changed(message.size);
   }
 
   /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
   handleLoss(): void {
     if (this.#ack !== 'auto') this.#discardUnread();
+    this.#automaticAcks?.clear();
     this.#owesGap = !this.isReader && !this.isDurable;
     if (this.#hasNewOffset) this.origin = this.sender.origin;
     [this.sender, this.#hasNewOffset] = [{ origin: this.origin }, false];
     this.#takenCount = 0;
     this.#settledCount = 0;
     this.#unsubscribeIfSettled();
+    this.topicRetries?.clear();
   }
 
   /**
@@ -188,7 +221,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    */
   stop(): void {
     if (this.#end !== undefined) return;
-    const isLoopWaiting = this.isStarving;
+    const isLoopWaiting = this.#isStarving;
     const unread = this.#discardUnread();
     this.finish(null);
     this.#isStopping = true;
@@ -204,12 +237,14 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   finish(error: StompClientError | null): void {
     if (this.#end !== undefined) return;
     this.#end = error;
+    this.#automaticAcks?.clear();
     const [first, ...others] = this.#readers.splice(0);
     if (error === null) first?.resolve(DONE);
     else first?.reject(error);
     // An iteration throws once.
     for (const reader of others) reader.resolve(DONE);
     if (first !== undefined) this.#end = null;
+    this.topicRetries?.clear();
   }
 
   /** The next message, if it has arrived. A worker gets none of a group that has a running job. */
@@ -241,11 +276,9 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     const value = this.take();
     if (value !== undefined) return Promise.resolve({ done: false, value });
     if (this.#end === undefined) {
-      const result = new Promise<IteratorResult<ReceivedMessage, undefined>>((resolve, reject) => {
+      return new Promise((resolve, reject) => {
         this.#readers.push({ resolve, reject });
       });
-      this.#events.changed(0);
-      return result;
     }
     this.#limitSettleWait();
     const error = this.#end;
@@ -361,7 +394,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    */
   #leaveBuffer(message: IncomingMessage): boolean {
     this.#bufferedBytes -= message.size;
-    this.#events.changed(-message.size);
+    this.#automaticAcks?.noteTaken();
     if (message.isSuperseded) return false;
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
     if (copies?.last === message) this.#copies.delete(message.ackId);
@@ -403,13 +436,11 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /** Discards the messages that the program has not taken, and returns them. */
   #discardUnread(): readonly Backlog<IncomingMessage>[] {
-    const bytes = this.#bufferedBytes;
     const unread = [...this.#groups.values(), this.#messages];
     for (const name of this.#groups.keys()) this.#groups.set(name, new Backlog());
     this.#messages = new Backlog();
     this.#copies.clear();
     this.#bufferedBytes = 0;
-    this.#events.changed(-bytes);
     return unread;
   }
 }

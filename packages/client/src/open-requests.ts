@@ -43,10 +43,6 @@ export class OpenRequests {
     this.#submit = submit;
   }
 
-  get size(): number {
-    return this.#open.size;
-  }
-
   /** `id` is unique among all clients. */
   request(
     id: string,

@@ -85,10 +85,6 @@ export class RequestQueue {
     this.#timeoutMs = timeoutMs;
   }
 
-  get size(): number {
-    return this.#requests.size;
-  }
-
   /** Whether a SEND without a receipt would come between requests that are repeated one at a time, or overtake one. */
   holdsBack(destination: string): boolean {
     return this.#isSearching || this.#windows?.holdsBack(destination) === true;

@@ -42,7 +42,7 @@ export class PendingTransaction implements ClientTransaction {
   }
 
   async commit(): Promise<void> {
-    const steps = this.#openSteps();
+    const steps = this.#openSteps().filter((step) => !('message' in step && step.message.source.isAutomatic === true));
     this.#steps = null;
     if (steps.length > 0) await this.#ports.commit(steps);
   }

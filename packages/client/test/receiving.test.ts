@@ -127,9 +127,9 @@ t.test('after a failover, the message loop drops its unread messages, since the 
 t.test('after a failover, a subscription with ack mode auto keeps the messages that it has received', async (t) => {
   const { bench, one, messages } = await subscribed('/queue/a', { ack: 'auto' });
   const two = await bench.broker('two');
-  t.equal(one.frames[1]!.header('prefetch-count'), undefined);
   for (const id of ['1', '2']) one.session.deliver(idAt(one), id);
   await next(bench, messages);
+  await bench.until(() => one.said.includes('ACK ack-2'));
   bench.world.host('one').kill();
   await bench.until(() => two.said.includes('SUBSCRIBE /queue/a'));
   t.equal((await next(bench, messages)).id, '2');
@@ -172,25 +172,6 @@ t.test('the message loop throws if the client gives up, and ends if the program 
   t.same(await end, { done: true, value: undefined });
   bench.world.host('one').kill();
   await bench.run(() => t.rejects(messages.next(), { code: 'lost' }));
-});
-
-t.test('with ack mode auto, a slow program stops the client from reading, unless a send waits', async (t) => {
-  const { bench, one, client, messages } = await subscribed('/queue/a', { ack: 'auto' });
-  const id = idAt(one);
-  const body = 'x'.repeat(1024 * 1024);
-  let sent = 0;
-  const deliver = async (count: number): Promise<void> => {
-    for (let i = 0; i < count; i++) {
-      one.session.deliver(id, String(++sent), body);
-      await bench.pass(10);
-    }
-  };
-  await deliver(24);
-  t.ok(one.session.bufferedBytes > 4 * 1024 * 1024, 'the client does not read the rest');
-  const sending = client.send('/queue/b', 'answered');
-  t.equal(await bench.run(() => codeOf(sending)), 'fine', 'the client reads up to the receipt');
-  for (let i = 1; i <= 24; i++) t.equal((await next(bench, messages)).id, String(i));
-  t.equal(one.session.bufferedBytes, 0);
 });
 
 t.test('closing the client ends its message loops at once, even with unread messages', async (t) => {

@@ -56,7 +56,7 @@ t.test('with ack mode client, the acknowledgement of the last message ends the s
 t.test('with ack mode auto, the subscription ends at once', async (t) => {
   const { stop, saidAfter } = await startWorker(1, { ack: 'auto' });
   stop.abort();
-  t.same(await saidAfter(100), ['UNSUBSCRIBE']);
+  t.same(await saidAfter(100), ['ACK ack-1', 'UNSUBSCRIBE']);
 });
 
 t.test('a message that the program never settles returns 30 seconds after the loop has ended', async (t) => {

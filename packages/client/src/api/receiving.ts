@@ -12,7 +12,8 @@ export interface SubscribeOptions {
   /**
    * - `client-individual` (default): each message is acknowledged with `message.ack()`
    * - `client`: an acknowledgement covers all earlier messages of the subscription, too
-   * - `auto`: a message counts as processed when the broker has sent it, so it is lost if the program fails
+   * - `auto`: the client acknowledges a message when it arrives, so it is lost if the program fails. While about
+   *   16 MiB wait for the loop, further messages of this subscription stay with the broker.
    */
   readonly ack?: 'auto' | 'client' | 'client-individual';
   /**

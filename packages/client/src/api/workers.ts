@@ -34,7 +34,7 @@ export interface RespondOptions<Data = unknown> extends Pick<SubscribeOptions, '
   readonly signal?: AbortSignal;
   /**
    * Called with whatever the handler throws, if the broker refuses a reply or the state of a job, and if an
-   * acknowledgement is refused or `lost`. A failed job with a key has been rejected by then, so after its last attempt
+   * acknowledgement is refused or `lost`. `work` also reports a message of a plain topic that is `dropped`. A failed job with a key has been rejected by then, so after its last attempt
    * the key is free. The worker does not wait for a promise that the callback returns.
    */
   // oxlint-disable-next-line typescript/no-explicit-any -- as in the `catch` of a promise: usually an Error, but any value can be thrown

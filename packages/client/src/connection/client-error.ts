@@ -8,6 +8,7 @@ import type { ErrorCode } from '@lockstep/stomp-server/codec';
  * - `timeout`: there was no connection for the `timeout` of the URI, or no reply within the `timeoutMs` of a request
  * - `aborted`: the `AbortSignal` of the call has fired; its reason is in `cause`
  * - `closed`: the client has been closed, or has given up for the reason in `cause`
+ * - `dropped`: a worker has given up a message of a plain topic, which has no dead letters
  * - `bad-uri`: the URI is invalid
  * - `misuse`: the call is invalid, whatever the broker does
  */
@@ -19,6 +20,7 @@ export type StompClientErrorCode =
   | 'timeout'
   | 'aborted'
   | 'closed'
+  | 'dropped'
   | 'bad-uri'
   | 'misuse';
 
@@ -44,6 +46,7 @@ const ADVICE: Readonly<Record<StompClientErrorCode, string>> = {
   timeout: NOT_SENT,
   aborted: NOT_SENT,
   closed: 'Open another client with `connect`.',
+  dropped: 'A topic has no dead letters. To keep such messages, work on a queue or a durable subscription.',
   'bad-uri': 'Write tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://HOST:PORT,tcp://HOST:PORT).',
   misuse: 'Correct the call.',
 };

@@ -145,6 +145,8 @@ export type Request =
       readonly options: SubscriptionOptions | null;
       /** The client settles its messages itself, so `ackTimeoutMs` of a policy applies. Absent: `ack:auto`. */
       readonly acknowledges?: boolean;
+      /** Its ACKs only control the flow, so that policy does not apply after all. */
+      readonly isAckAutomatic?: boolean;
       /** The client has asked for `lockstep-worker`: see `ConsumerRequest.client`. */
       readonly isWorker?: boolean;
       /** The user is restricted, so no topic messages wait for it in the spool. */

@@ -145,7 +145,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['delivery-count', 'Number of deliveries, including this one.'],
       [
         'lockstep-last-delivery',
-        'With `lockstep-worker`: `true` if the message leaves its queue when this delivery fails, because it has reached its limit of deliveries. Never for dead letters, streams and plain topic subscriptions.',
+        'With `lockstep-worker`: `true` if the message leaves its queue or its plain topic subscription when this delivery fails, because it has reached its limit of deliveries. Never for dead letters and streams.',
       ],
       ['lockstep-ack-timeout', 'With `lockstep-worker`: the acknowledgement timeout in milliseconds, if there is one.'],
       ['timestamp', "When the broker received the message, in milliseconds since 1970, or the sender's own timestamp."],

@@ -79,6 +79,7 @@ export interface SubscribeHeaders {
   readonly isRetroactive: boolean;
   readonly pendingMessagesMax: number;
   readonly ackTimeoutMs: number;
+  readonly isAckAutomatic: boolean;
   readonly maxDeliveries: number | null;
   readonly redeliveryDelayMs: number | null;
   readonly redeliveryBackoff: number | null;
@@ -168,6 +169,12 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     millisecondsType,
     0,
     'The oldest unacknowledged message [goes to another consumer](../clients/workers.md#acknowledgement-timeout) after this time; 0: never. The policy `ackTimeout` can shorten it.',
+  ),
+  isAckAutomatic: headerRule(
+    'lockstep-auto-ack',
+    booleanType,
+    false,
+    'For a library that acknowledges messages before its program sees them, and so only controls the flow with ACK. As with `ack:auto`, the policy `ackTimeout` does not apply.',
   ),
   maxDeliveries: optionalHeader(
     'max-deliveries',

@@ -148,6 +148,7 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
     },
   },
   ackTimeoutMs: { example: '1000', treatments: amongConsumers },
+  isAckAutomatic: { example: 'true', treatments: amongConsumers },
   maxDeliveries: {
     example: '1',
     treatments: { ...forSubscriptions(neverReturned), ...forConsumers(obeyed), ...forSubscribers(obeyed) },
@@ -160,6 +161,7 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
     treatments: {
       ...forSubscriptions(noEffect('The subscription holds no messages of a queue.')),
       ...forConsumers(obeyed),
+      ...forSubscribers(obeyed),
     },
   },
   queueType: [

@@ -18,6 +18,7 @@ const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[
   SUBSCRIBE: [
     ...[
       'ack',
+      'lockstep-auto-ack',
       'prefetch-count',
       'consumer-window-size',
       'selector',

@@ -22,7 +22,7 @@ export interface PendingSettlements extends SettlementGroup {
 export interface NewConsumer
   extends
     Omit<ConsumerRequest, 'consumer' | 'client' | 'pull'>,
-    Pick<SessionSubscribeRequest, 'acknowledges' | 'isWorker' | 'pulls'> {
+    Pick<SessionSubscribeRequest, 'acknowledges' | 'isAckAutomatic' | 'isWorker' | 'pulls'> {
   /** The topics of a durable subscription. */
   readonly topic?: string;
 }

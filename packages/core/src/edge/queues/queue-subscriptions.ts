@@ -42,7 +42,8 @@ export class QueueSubscriptions {
   }
 
   add(session: EdgeSession, asked: NewConsumer, subscription: number): QueueSubscription {
-    const request = asked.acknowledges === true ? this.#withAckTimeout(asked) : asked;
+    const isTimed = asked.acknowledges === true && asked.isAckAutomatic !== true;
+    const request = isTimed ? this.#withAckTimeout(asked) : asked;
     const { destination, prefetchMessages, prefetchBytes, window, attributes, binding } = request;
     const key = ++this.#lastKey;
     const consumer = new QueueSubscription(key, session, subscription, request);

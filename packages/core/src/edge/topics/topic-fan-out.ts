@@ -73,8 +73,8 @@ export class TopicFanOut {
   subscribe(session: EdgeSession, request: SessionSubscribeRequest, after: number): TopicSubscription {
     const { destination, attributes } = request;
     const filter = this.#filters.acquire(attributes?.selector ?? '');
-    const { onTopicDrop } = this.#context.options;
-    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#context.freeze);
+    const { onTopicDrop, policyOf } = this.#context.options;
+    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#context.freeze, policyOf);
     for (const part of splitComposite(destination)) {
       const consumers = this.#topics.get(part);
       if (consumers === undefined) this.#topics.set(part, new Set([consumer]));

@@ -145,6 +145,8 @@ export class TopicSubscription {
   readonly #returned = new Fifo<Delivery>();
   /** A returned message is dropped after this number of deliveries. */
   readonly #deliveriesMax: number | null;
+  /** Null unless the client is a `lockstep-worker`, which learns which delivery is the last one. */
+  readonly #workerPolicyOf: ((destination: string) => DestinationPolicy) | null;
   /**
    * The replay of retained messages and the subscription that delivers it; null: there is none. New messages wait until
    * `goLive`.
@@ -163,6 +165,7 @@ export class TopicSubscription {
     filter: TopicFilter | null,
     onDrop: TopicDropListener,
     freeze: WindowFreeze,
+    policyOf: (destination: string) => DestinationPolicy,
   ) {
     this.session = id;
     this.#onDrop = onDrop;
@@ -175,6 +178,7 @@ export class TopicSubscription {
     this.pendingMessagesMax = request.options?.pendingMessagesMax ?? Infinity;
     this.maySpool = request.isRestricted !== true && this.pendingMessagesMax === Infinity;
     this.#deliveriesMax = request.attributes?.maxDeliveries ?? null;
+    this.#workerPolicyOf = request.isWorker === true ? policyOf : null;
     this.#window =
       this.pulls === null
         ? new PrefetchWindow(request.prefetchMessages, request.prefetchBytes, freeze)
@@ -405,7 +409,11 @@ export class TopicSubscription {
       const redelivered = deliveryCount > 1 || message.isRepeated === true;
       const delivery = { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount } as const;
       const isGap = this.#gaps?.follows(message, returned === undefined) === true;
-      effects.push(isGap ? { ...delivery, isGap } : delivery);
+      const isLast =
+        this.#workerPolicyOf !== null &&
+        deliveryCount >= (this.#deliveriesMax ?? this.#workerPolicyOf(message.destination).maxDeliveries);
+      if (isLast) effects.push({ ...delivery, isGap, isLast });
+      else effects.push(isGap ? { ...delivery, isGap } : delivery);
     }
   }
 }

@@ -22,7 +22,7 @@ const STREAM_OFFSET = Buffer.from('x-stream-offset');
 /** If a sender sets these headers, the reader of a stream would take them for the broker's. */
 const READER_LINES = [Buffer.from('x-stream-offset:'), Buffer.from('gap:')];
 /** The same for the subscriber of a topic. It gets a sender's `gap` with any other value. */
-const SUBSCRIBER_LINES = [Buffer.from('gap:true\n')];
+const SUBSCRIBER_LINES = [Buffer.from('gap:true\n'), Buffer.from('lockstep-last-delivery:')];
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 

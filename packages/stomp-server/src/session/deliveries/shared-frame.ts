@@ -64,6 +64,7 @@ function isSameDelivery(one: Delivery, other: Delivery): boolean {
     one.message === other.message &&
     one.redelivered === other.redelivered &&
     one.deliveryCount === other.deliveryCount &&
+    one.isLast === other.isLast &&
     one.isGap === other.isGap
   );
 }

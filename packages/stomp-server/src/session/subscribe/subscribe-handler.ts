@@ -225,6 +225,7 @@ export class SubscribeHandler {
       ...more,
       ...(parsed.stream && { stream: parsed.stream }),
       ...(mode !== 'auto' && { acknowledges: true }),
+      ...(parsed.isAckAutomatic && { isAckAutomatic: true }),
       ...(parsed.isWorker && { isWorker: true }),
       ...(this.#context.restricted !== null && { isRestricted: true }),
       ...(parsed.firstPull !== undefined && { firstPull: parsed.firstPull }),

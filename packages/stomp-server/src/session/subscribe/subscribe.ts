@@ -55,6 +55,7 @@ export interface ParsedSubscribe {
   /** See `Subscription.showsTopics`. */
   readonly showsTopics?: boolean;
   readonly isWorker?: boolean;
+  readonly isAckAutomatic?: boolean;
   /** Absent: the subscription does not pull. */
   readonly firstPull?: PullWait;
   /** The client has given one of Artemis' routing types. */
@@ -126,6 +127,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     showsTopics,
     hasRouting,
     isWorker: asked.isWorker,
+    ...(asked.isAckAutomatic && { isAckAutomatic: true }),
     ...(asked.pull !== null && { firstPull: asked.pull, prefetchMessages: 1 }),
     hasQueueName: asked.queueName !== null && asked.subscriptionName === null,
     checks: named?.checks,
