@@ -8,16 +8,18 @@ import { packageSources } from './package-sources.ts';
 const internalNames = `
   accept ackId acknowledge answer aside attemptOf atTurnEnd bodyLength bufferedBytes clock command connectedHeader
   connection continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch
-  findSizeRefusal finish finishAll frameEnd frameFor frames freePlace getToken handleClose handleLoss handleReceipt
-  hasCopyOf hasEnded hasPlace hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isAutomatic
-  isCancelled isConfirmed isCurrent isEstablished isInDoubt isInTransaction isLockstep isMidFrame isPlain isReader
-  isRejected isRepeatable isRepeated isRevoked isSettled isStale isStopped isStopping isUnstored isWithdrawn isWritten
-  jobIndex jobRun lacks listen makeRoom markAnswered markCommitted markRefused markSettled maxReconnectDelayMs
-  monotonicMs nextOffset noteChange noteReceived noteSent noteTaken noteUnconfirmed notify onFailedAttempt onReceipt
-  onSilent openFirst ordinal pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection
-  rejectionHeaders renew report retry runDueTimers runOf sender sendHeartBeat sending sendMs setReading setTimer settle
-  source stopAll stopListening subscribesToReplies suspend takeMessages topicRetries transport transportHandlers
-  waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
+  findSizeRefusal finish finishAll followsLoss frameEnd frameFor frames freePlace getToken handleClose handleLoss
+  handleReceipt hasCopyOf hasEnded hasLostTurn hasPlace hasStaleRunOf hasStreams hasWorker headerBlock holdsBack
+  initialReconnectDelayMs isAutomatic isCancelled isConfirmed isCurrent isDurable isEstablished isInDoubt
+  isInTransaction isKeyTaken isLockstep isMidFrame isOfferedAgain isPlain isReader isRejected isRepeatable isRepeated
+  isRevoked isSettled isStale isStarting isStopped isStopping isSuperseded isUnstored isWithdrawn isWritten jobIndex
+  jobRun lacks listen makeRoom markAnswered markCommitted markRefused markRevoked markSettled maxReconnectDelayMs
+  monotonicMs needsReturn nextOffset noteChange noteFailure noteReceived noteSent noteTaken noteUnconfirmed notify
+  offerAgain onFailedAttempt onReceipt onSilent openFirst ordinal pendingBytes randomBelow receiveMs receiving
+  reconnects refuse rejectAll rejection rejectionHeaders renew renewedHeaders report reportFailure retry runDueTimers
+  runOf sender sendHeartBeat sending sendMs setReading setTimer settle source stopAll stopListening subscribesToReplies
+  suspend takeMessages topicRetries transport transportHandlers waitForDrain waitsSinceMs wallMs writeMessage
+  writeWithReceipt
 `
   .trim()
   .split(/\s+/);

@@ -16,7 +16,8 @@ const policiesOf = (host: string, maxDeliveries: number, ackTimeout: string): ob
   { host, match: '/topic/first', maxDeliveries, ackTimeout },
   { host, match: '/queue/letters', maxDeliveries: 1, deadLetterQueue: '/queue/letters' },
 ];
-const destinations = [...policiesOf('/', 2, '1h'), ...policiesOf('shop', 8, '2h')];
+const impatient = { match: '/queue/impatient.*', ackTimeout: '100ms', maxDeliveries: 3 };
+const destinations = [...policiesOf('/', 2, '1h'), ...policiesOf('shop', 8, '2h'), impatient];
 const config = JSON.stringify({ virtualHosts: [{ name: 'shop' }], destinations, duplicates: { ids: 1000 } });
 const cluster = await ProcessCluster.start({ nodes: 1, config });
 const node = await cluster.master();
@@ -114,3 +115,42 @@ t.test('a warning names the number of duplicate ids that a fast producer needs',
   });
   t.match(alarm, { severity: 'warning', about: 'shop', remedy: /raise duplicates.ids to \d{4,} .* about [\d.]+ .iB/ });
 });
+
+t.test('loops that stand still lose nothing to an ackTimeout, and hold up no other call', async (t) => {
+  const destinations = ['/queue/impatient.loop', '/topic/standing'];
+  const loops = await Promise.all(destinations.map((name) => plain.subscribe(name, { ack: 'auto' })));
+  const body = new Uint8Array(1024 * 1024);
+  const numbers = Array.from({ length: 20 }, (_, i) => String(i));
+  for (const n of numbers) await plain.send(destinations.join(','), body, { headers: { n } });
+  // The same policy makes a dead letter of a message that a program holds.
+  const held = await plain.subscribe('/queue/impatient.held');
+  await plain.send('/queue/impatient.held', '');
+  await until('the timeouts', async () => (await plain.counts('/queue/impatient.held')).left === 1);
+  await held.unsubscribe();
+  t.match(await plain.counts(destinations[0]!), { waiting: 0, running: 4 });
+  for (const loop of loops) {
+    const seen: string[] = [];
+    for await (const { headers, redelivered } of loop)
+      if (seen.push(redelivered ? 'again' : headers.get('n')!) === numbers.length) break;
+    t.same(seen, numbers, loop.destination);
+  }
+});
+
+t.test(
+  'a worker on a topic lets others overtake a failed message, and reports it at the limit of the policy',
+  async (t) => {
+    const events: string[] = [];
+    const handler = (job: Job): void => {
+      events.push(`${job.text()} ${job.attempt}`);
+      if (job.text() === 'bad') throw Object.assign(new Error('failed'), { code: 'own' });
+    };
+    const worker = await plain.work('/topic/first', handler, { onError: ({ code }) => events.push(code) });
+    const transaction = plain.begin();
+    transaction.send('/topic/first', 'bad', { headers: { 'lockstep-last-delivery': 'true' } });
+    transaction.send('/topic/first', 'good');
+    await transaction.commit();
+    await until('the report', () => events.includes('dropped'));
+    await worker.stop();
+    t.same(events, ['bad 1', 'own', 'good 1', 'bad 2', 'own', 'dropped']);
+  },
+);

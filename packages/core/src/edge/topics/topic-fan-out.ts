@@ -74,7 +74,15 @@ export class TopicFanOut {
     const { destination, attributes } = request;
     const filter = this.#filters.acquire(attributes?.selector ?? '');
     const { onTopicDrop, policyOf } = this.#context.options;
-    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#context.freeze, policyOf);
+    const consumer = new TopicSubscription(
+      session,
+      request,
+      after,
+      filter,
+      onTopicDrop,
+      this.#context.freeze,
+      policyOf,
+    );
     for (const part of splitComposite(destination)) {
       const consumers = this.#topics.get(part);
       if (consumers === undefined) this.#topics.set(part, new Set([consumer]));
