@@ -23,18 +23,22 @@ const batchWaitMs = 1000;
 /** The `message-id` of the MESSAGE that ends a browse. Its ACK would cover nothing, and ActiveMQ refuses it. */
 const END_ID = '0';
 
-/** The headers of SUBSCRIBE for `ack: 'auto'`. They replace those of the program that would narrow or time the window. */
-export function automaticAckHeaders(given: HeaderList, isLockstep: boolean): HeaderList {
+const windowNames = ['prefetch-count', 'activemq.prefetchSize', 'prefetchSize', 'consumer-window-size'];
+
+/** Whether the program has chosen the prefetch window, in a header or in an option of the destination. */
+export function choosesWindow(destination: string, given: HeaderList): boolean {
+  return given.some(([name]) => windowNames.includes(name)) || destination.includes('consumer.prefetchSize=');
+}
+
+/** The headers of SUBSCRIBE for `ack: 'auto'`, with those of the program. */
+export function automaticAckHeaders(given: HeaderList, isWindowChosen: boolean, isLockstep: boolean): HeaderList {
   // Only Lockstep also limits the bytes of a window.
   const prefetch = isLockstep ? '4000' : '1000';
-  const own: [string, string][] = [
-    ['prefetch-count', prefetch],
-    ['activemq.prefetchSize', prefetch],
-  ];
+  const own: [string, string][] = [];
+  if (!isWindowChosen) own.push(['prefetch-count', prefetch], ['activemq.prefetchSize', prefetch]);
   // A message in the window has not failed, even if its connection is lost, or if Lockstep 0.11 lets it time out.
   if (isLockstep) own.push(['lockstep-auto-ack', 'true'], ['max-deliveries', '0']);
-  const replaced = [...own.map(([name]) => name), 'prefetchSize', 'consumer-window-size', 'ack-timeout'];
-  return [...own, ...given.filter(([name]) => !replaced.includes(name))];
+  return [...own, ...given.filter(([name]) => name !== 'ack-timeout' && name !== 'max-deliveries')];
 }
 
 /**
@@ -43,6 +47,8 @@ export function automaticAckHeaders(given: HeaderList, isLockstep: boolean): Hea
  * alone, and the client goes on reading its socket.
  */
 export class AutomaticAcks {
+  /** The program's window may be smaller than a batch, so no ACK waits for further messages. */
+  isWindowChosen = false;
   readonly #clock: ClientClock;
   readonly #ports: AutomaticAcksPorts;
   /** The messages that have not entered the buffer. */
@@ -104,7 +110,8 @@ export class AutomaticAcks {
       this.#cover(message);
       entering.push(message);
     }
-    if (entering.length > 0 || this.#count >= batchMessages || this.#bytes >= batchBytes) {
+    const isBatchFull = this.isWindowChosen || this.#count >= batchMessages || this.#bytes >= batchBytes;
+    if (entering.length > 0 || isBatchFull) {
       // Without their ACK, the messages return to their queue, so the program must not get them.
       if (this.#acknowledge()) for (const message of entering) this.#ports.accept(message);
     } else if (this.#last !== null) this.#timer ??= this.#clock.setTimer(batchWaitMs, () => this.#acknowledge());

@@ -1,4 +1,4 @@
-import { automaticAckHeaders } from './automatic-acks.ts';
+import { automaticAckHeaders, choosesWindow } from './automatic-acks.ts';
 import { checkDestination } from './check-arguments.ts';
 import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
@@ -82,7 +82,9 @@ export class ClientSubscriptions {
       unsubscribe: () => this.#remove(id),
     });
     const { isLockstep } = this.#broker();
-    const more = ack === 'auto' ? automaticAckHeaders(given, isLockstep) : given;
+    const isWindowChosen = choosesWindow(destination, given);
+    if (stream.automaticAcks !== null) stream.automaticAcks.isWindowChosen = isWindowChosen;
+    const more = ack === 'auto' ? automaticAckHeaders(given, isWindowChosen, isLockstep) : given;
     const headers = subscribeHeaders(call, id, destination, options, more);
     // Lockstep's RECEIPT tells whether the queue is a stream, but RabbitMQ's does not. So the headers of the SUBSCRIBE
     // count too.
@@ -219,7 +221,7 @@ function subscribeHeaders(
 ): HeaderList {
   const { ack = 'client-individual', prefetch = defaultPrefetch } = options;
   const names = ['prefetch-count', 'activemq.prefetchSize'];
-  const limits = prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
+  const limits = ack === 'auto' || prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
   return [
     ['id', id],
     ['destination', destination],

@@ -42,6 +42,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   isDurable = false;
   /** Its messages come straight from Lockstep's topics, if they name one: no queue or stream holds them. */
   isPlain = false;
+  /** Set with `ack: 'auto'`. */
+  readonly automaticAcks: AutomaticAcks | null = null;
   /** Set for a worker of `work`. */
   topicRetries: TopicRetries | null = null;
   /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
@@ -61,7 +63,6 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
-  readonly #automaticAcks: AutomaticAcks | null = null;
   #messages = new Backlog<IncomingMessage>();
   #bufferedBytes = 0;
   /**
@@ -97,7 +98,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#clock = clock;
     this.#events = events;
     if (ack !== 'auto') return;
-    this.#automaticAcks = new AutomaticAcks(clock, {
+    this.automaticAcks = new AutomaticAcks(clock, {
       bufferedBytes: () => this.#bufferedBytes,
       isUnstored: (message) => this.isUnstored(message),
       acknowledge: (message) => events.acknowledge(message),
@@ -142,8 +143,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(message);
     if (this.#end !== undefined) return this.#release(message);
     if (this.#owesGap && isTopicAddress(message.destination)) [message.followsLoss, this.#owesGap] = [true, false];
-    if (this.#automaticAcks === null) this.#accept(message);
-    else this.#automaticAcks.add(message);
+    if (this.automaticAcks === null) this.#accept(message);
+    else this.automaticAcks.add(message);
   }
 
   /** Hands the message to a waiting reader, or adds it to the buffer. */
@@ -165,7 +166,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
   handleLoss(): void {
     if (this.#ack !== 'auto') this.#discardUnread();
-    this.#automaticAcks?.clear();
+    this.automaticAcks?.clear();
     this.#owesGap = !this.isReader && !this.isDurable;
     if (this.#hasNewOffset) this.origin = this.sender.origin;
     [this.sender, this.#hasNewOffset] = [{ origin: this.origin }, false];
@@ -237,7 +238,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   finish(error: StompClientError | null): void {
     if (this.#end !== undefined) return;
     this.#end = error;
-    this.#automaticAcks?.clear();
+    this.automaticAcks?.clear();
     const [first, ...others] = this.#readers.splice(0);
     if (error === null) first?.resolve(DONE);
     else first?.reject(error);
@@ -394,7 +395,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    */
   #leaveBuffer(message: IncomingMessage): boolean {
     this.#bufferedBytes -= message.size;
-    this.#automaticAcks?.noteTaken();
+    this.automaticAcks?.noteTaken();
     if (message.isSuperseded) return false;
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
     if (copies?.last === message) this.#copies.delete(message.ackId);

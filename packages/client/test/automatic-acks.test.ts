@@ -36,12 +36,12 @@ async function start(destination: string, options: SubscribeOptions = {}, connec
   return { bench, broker, client, messages, subscribe, deliver, take, reconnect };
 }
 
-t.test('the window neither times out nor is narrowed by the headers of the program', async (t) => {
-  const headers = { 'prefetch-count': '1', 'consumer-window-size': '0', 'ack-timeout': '5', selector: 'a = 1' };
-  const names = ['ack', ...Object.keys(headers), 'lockstep-auto-ack', 'max-deliveries'];
+t.test('the subscription has a window, in which messages do not time out', async (t) => {
+  const headers = { 'ack-timeout': '5', selector: 'a = 1' };
+  const names = ['ack', 'prefetch-count', ...Object.keys(headers), 'lockstep-auto-ack', 'max-deliveries'];
   for (const [connected, expected] of [
-    [LOCKSTEP, ['client', '4000', undefined, undefined, 'a = 1', 'true', '0']],
-    [{}, ['client', '1000', undefined, undefined, 'a = 1', undefined, undefined]],
+    [LOCKSTEP, ['client', '4000', undefined, 'a = 1', 'true', '0']],
+    [{}, ['client', '1000', undefined, 'a = 1', undefined, undefined]],
   ] as const) {
     const { subscribe } = await start('/queue/a', { headers }, connected);
     t.strictSame(
@@ -81,6 +81,13 @@ t.test('messages of a topic that come one by one share their ACK', async (t) => 
   t.same(broker.said, ['ACK ack-16']);
   await bench.pass(1000);
   t.same(broker.said, ['ACK ack-16', 'ACK ack-18']);
+});
+
+t.test('in a window that the program has chosen, no ACK waits', async (t) => {
+  const { broker, subscribe, deliver } = await start('/topic/a', { headers: { 'prefetch-count': '1' } });
+  t.same([subscribe.header('prefetch-count'), subscribe.header('activemq.prefetchSize')], ['1', undefined]);
+  await deliver(['1']);
+  t.same(broker.said, ['ACK ack-1']);
 });
 
 t.test('a new connection keeps the buffer, and does not add another one', async (t) => {

@@ -34,6 +34,7 @@ const subscribe: Samples<typeof subscribeHeaders & typeof routingHeaders> = {
   isRetroactive: ['true', topic],
   pendingMessagesMax: ['5', topic],
   ackTimeoutMs: ['5'],
+  isAckAutomatic: ['true'],
   maxDeliveries: ['5'],
   redeliveryDelayMs: ['5'],
   redeliveryBackoff: ['2'],
