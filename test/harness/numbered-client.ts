@@ -20,7 +20,7 @@ export class NumberedClient {
   readonly webSocket: WebSocket | null;
   isClosed = false;
   /** Called after each MESSAGE. */
-  onMessage: () => void = () => {};
+  onMessage: (frame: string) => void = () => {};
   #rest = '';
 
   private constructor(socket: Socket, webSocket: WebSocket | null) {
@@ -103,7 +103,7 @@ export class NumberedClient {
       else if (command === 'ERROR') this.errors.push(value);
       else if (name === 'n') {
         this.numbers.push(Number(value));
-        this.onMessage();
+        this.onMessage(frame);
       }
     }
   }

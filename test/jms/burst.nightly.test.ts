@@ -83,13 +83,14 @@ function countFiles({ data }: ProcessNode): number {
 
 t.test('JMS, stomp.py and a browser get the whole burst, at the master and at a slave', async (t) => {
   const readers: (() => Promise<number>)[] = [];
+  const frozenOnes: NumberedClient[] = [];
   for (const node of nodes) {
     for (const subscribe of [subscribeWithJms, subscribeWithPython, subscribeWithBrowser])
       readers.push(await subscribe(node));
     const frozen = await NumberedClient.open(cluster, node, 'stream');
     await frozen.ask('SUBSCRIBE\nid:1\ndestination:/topic/burst');
     frozen.pause();
-    t.teardown(() => void frozen.socket.destroy());
+    frozenOnes.push(frozen);
   }
   const reading = Promise.all(readers.map(async (read) => read()));
   const producer = await NumberedClient.open(cluster, master, 'stream');
@@ -99,10 +100,8 @@ t.test('JMS, stomp.py and a browser get the whole burst, at the master and at a 
     await reading,
     Array.from(readers, () => count),
   );
-  for (const node of nodes) {
-    await cluster.logged(node, /does not keep up: it is disconnected/);
-    await until('an empty spool', () => countFiles(node) === 0);
-  }
+  for (const { socket } of frozenOnes) socket.destroy();
+  for (const node of nodes) await until('an empty spool', () => countFiles(node) === 0);
 });
 
 t.test('all messages of a large JMS transaction arrive', async (t) => {
@@ -121,21 +120,13 @@ t.test('all messages of a large JMS transaction arrive', async (t) => {
   t.same([subscriber.numbers.length, subscriber.errors], [batchCount, []]);
 });
 
-t.test('a subscriber with ack:auto that reads 20 messages a second outlasts a frozen one', async (t) => {
-  const single = await startJmsCluster({ nodes: 1 });
+t.test('a JMS subscriber may hold more messages than the memory of its node', async (t) => {
+  const single = await startJmsCluster({ nodes: 1, config: JSON.stringify({ limits: { processBytes: '256MiB' } }) });
   t.teardown(async () => single.stop(!t.passing()));
   const node = await single.master();
-  // It reads slowly for 45 s, and then takes the rest at once.
-  const slowly = python.replace('time.sleep(60 / count)', 'if self.received < 900: time.sleep(0.05)');
-  const read = await start('/usr/bin/python3', ['-c', slowly, `${node.stompPort}`, '40000']);
-  const [frozen, producer] = [
-    await NumberedClient.open(single, node, 'stream'),
-    await NumberedClient.open(single, node, 'stream'),
-  ];
-  t.teardown(() => [frozen, producer].forEach(({ socket }) => socket.destroy()));
-  await frozen.ask('SUBSCRIBE\nid:1\ndestination:/topic/burst');
-  frozen.pause();
-  await producer.produce('/topic/burst', 40_000, 1000);
-  t.equal(await read(), 40_000);
-  await single.logged(node, /does not keep up: it is disconnected/);
+  const read = await startJms(node, 'large', 5000, 5);
+  const producer = await NumberedClient.open(single, node, 'stream');
+  t.teardown(() => void producer.socket.destroy());
+  await producer.produce('/topic/large', 5000, 50_000);
+  t.equal(await read(), 5000);
 });

@@ -144,7 +144,7 @@ const limits = sectionKey(
     ).optional(),
     topicSpoolBytes: bytesKey(
       '0',
-      'Maximum disk space for the backlogs of all topic subscriptions of the node beyond `topicBacklogBytes`. Default: 1GiB, or 0 if `topicBacklogBytes` is set.',
+      'Room on the disk for the backlogs of all topic subscriptions of the node beyond `topicBacklogBytes`. Default: 1GiB, or 0 if `topicBacklogBytes` is set.',
     ).optional(),
   },
 );

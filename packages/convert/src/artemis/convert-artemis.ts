@@ -18,7 +18,7 @@ const DIFFERENCES = [
   'A queue and a topic of the same name are separate destinations.',
   'A NACK returns the message to its queue. Artemis discards it, as `requeue:false` and `action:discard` do here.',
   'An acceptor also speaks WebSocket. Here that needs a listener `ws` or `wss` with a port of its own.',
-  'A topic subscriber that is far behind is disconnected if it stops for 30 s, or exceeds `limits.topicSpoolBytes`. At Artemis, its queue grows.',
+  'A topic subscriber that is far behind is disconnected when `limits.topicSpoolBytes` is used up. At Artemis, its queue grows.',
   'A second connection with the same `client-id` gets an ERROR.',
   'Users with `admin` for any destination can log in at the admin port, and see the members, links and totals of the broker there.',
 ];

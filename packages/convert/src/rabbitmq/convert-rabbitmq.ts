@@ -23,7 +23,7 @@ const DEFINITION_KEYS = /^(?:(?:management\.)?load_definitions|definitions\.loca
 
 const DIFFERENCES = [
   'Lockstep speaks only STOMP. The definitions do not tell which clients use AMQP.',
-  'A topic subscriber that is far behind is disconnected if it stops for 30 s, or exceeds `limits.topicSpoolBytes`. At RabbitMQ, its queue grows.',
+  'A topic subscriber that is far behind is disconnected when `limits.topicSpoolBytes` is used up. At RabbitMQ, its queue grows.',
   'The keys of amq.topic and of all other exchanges are topics alike: /topic/NAME.KEY is /exchange/NAME/KEY, and /topic/# has the messages of all exchanges.',
   '`x-queue-name` adds no binding to a queue: a queue with `topics` refuses other ones, and any other queue only passes its messages to the subscription. Consumers of /queue/NAME or /amq/queue/NAME do not get those of the topic.',
   'A second connection with the same `client-id` gets an ERROR. RabbitMQ ignores this header.',

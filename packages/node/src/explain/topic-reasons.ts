@@ -32,8 +32,7 @@ export function summarizeTopic(input: ExplainInput, where: string): string {
 export type WhenSlow = DestinationPolicy['slowSubscriber'] | 'spool';
 
 const overflowConsequences: Readonly<Record<WhenSlow, string>> = {
-  spool:
-    'they wait on the disk. It is disconnected if it then stops for 30 s, if limits.topicSpoolBytes is used up, or if its user is restricted',
+  spool: 'they wait on the disk. It is disconnected if limits.topicSpoolBytes is used up, or if its user is restricted',
   disconnect: 'it is disconnected',
   'drop-oldest': 'the oldest of them are dropped',
   'drop-newest': 'the newest of them are dropped',
