@@ -211,6 +211,7 @@ export const subscribeProbes: Probes = {
   'activemq.retroactive': scenario(history),
   'activemq.maximumPendingMessageLimit': scenario(backlog),
   'ack-timeout': scenario(rivalry),
+  'lockstep-auto-ack': scenario(rivalry, { always: { ackTimeout: 1000 } }),
   'max-deliveries': scenario(rejection('SUBSCRIBE')),
   'redelivery-delay': scenario(rejection('SUBSCRIBE')),
   'redelivery-backoff': scenario(rejection('SUBSCRIBE')),

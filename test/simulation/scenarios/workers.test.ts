@@ -91,12 +91,12 @@ t.test('a worker that asks learns which messages it has lost, and which delivery
   }
 });
 
-t.test('no delivery is the last for readers of streams and topics, whose failures remove nothing', async (t) => {
+t.test('a delivery can be the last in a queue and a topic, but not in a stream, where failures remove nothing', async (t) => {
   const sim = await ScriptedCluster.start();
   const cases: readonly (readonly [subscribe: Headers, destination: string, mark?: string])[] = [
     [{ destination: '/queue/a,/topic/a' }, '/queue/a', 'true'],
-    [{ destination: '/queue/b,/topic/b' }, '/topic/b'],
-    [{ destination: '/topic/c' }, '/topic/c'],
+    [{ destination: '/queue/b,/topic/b' }, '/topic/b', 'true'],
+    [{ destination: '/topic/c' }, '/topic/c', 'true'],
     [{ destination: '/queue/s', 'x-queue-type': 'stream' }, '/queue/s'],
   ];
   for (const [subscribe, destination, mark] of cases) {
