@@ -91,23 +91,26 @@ t.test('a worker that asks learns which messages it has lost, and which delivery
   }
 });
 
-t.test('a delivery can be the last in a queue and a topic, but not in a stream, where failures remove nothing', async (t) => {
-  const sim = await ScriptedCluster.start();
-  const cases: readonly (readonly [subscribe: Headers, destination: string, mark?: string])[] = [
-    [{ destination: '/queue/a,/topic/a' }, '/queue/a', 'true'],
-    [{ destination: '/queue/b,/topic/b' }, '/topic/b', 'true'],
-    [{ destination: '/topic/c' }, '/topic/c', 'true'],
-    [{ destination: '/queue/s', 'x-queue-type': 'stream' }, '/queue/s'],
-  ];
-  for (const [subscribe, destination, mark] of cases) {
-    const reader = await sim.connect(sim.nodes[1]);
-    const headers = { id: '0', ack: 'client-individual', 'max-deliveries': '1', 'lockstep-worker': 'true' };
-    await sim.request(reader, 'SUBSCRIBE', { ...headers, ...subscribe });
-    await sim.request(reader, 'SEND', { destination }, 'a');
-    await sim.until('the message', () => reader.bodies.length > 0);
-    t.equal(reader.messages[0]!.header('lockstep-last-delivery'), mark, destination);
-  }
-});
+t.test(
+  'a delivery can be the last in a queue and a topic, but not in a stream, where failures remove nothing',
+  async (t) => {
+    const sim = await ScriptedCluster.start();
+    const cases: readonly (readonly [subscribe: Headers, destination: string, mark?: string])[] = [
+      [{ destination: '/queue/a,/topic/a' }, '/queue/a', 'true'],
+      [{ destination: '/queue/b,/topic/b' }, '/topic/b', 'true'],
+      [{ destination: '/topic/c' }, '/topic/c', 'true'],
+      [{ destination: '/queue/s', 'x-queue-type': 'stream' }, '/queue/s'],
+    ];
+    for (const [subscribe, destination, mark] of cases) {
+      const reader = await sim.connect(sim.nodes[1]);
+      const headers = { id: '0', ack: 'client-individual', 'max-deliveries': '1', 'lockstep-worker': 'true' };
+      await sim.request(reader, 'SUBSCRIBE', { ...headers, ...subscribe });
+      await sim.request(reader, 'SEND', { destination }, 'a');
+      await sim.until('the message', () => reader.bodies.length > 0);
+      t.equal(reader.messages[0]!.header('lockstep-last-delivery'), mark, destination);
+    }
+  },
+);
 
 t.test('an ACK in a transaction stops no timeout before its COMMIT', async (t) => {
   const sim = await ScriptedCluster.start();
