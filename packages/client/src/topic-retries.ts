@@ -2,7 +2,8 @@ import { StompClientError } from './connection/client-error.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
-import type { JobRunner } from './job-worker.ts';
+
+type Report = (error: unknown, message: IncomingMessage) => void;
 
 /** Sends a NACK for the message, and resolves to whether the broker has confirmed it. */
 export type SendNack = (headers: HeaderList) => Promise<boolean>;
@@ -21,11 +22,11 @@ const KEEP: HeaderList = [['action', 'keep']];
 export class TopicRetries {
   readonly #clock: ClientClock;
   readonly #subscribeHeaders: HeaderList;
-  readonly #report: JobRunner['report'];
+  readonly #report: Report;
   readonly #delayed = new Map<IncomingMessage, ClientTimer>();
   #delayedBytes = 0;
 
-  constructor(clock: ClientClock, subscribeHeaders: HeaderList, report: JobRunner['report']) {
+  constructor(clock: ClientClock, subscribeHeaders: HeaderList, report: Report) {
     this.#clock = clock;
     this.#subscribeHeaders = subscribeHeaders;
     this.#report = report;

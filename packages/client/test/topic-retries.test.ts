@@ -46,7 +46,7 @@ t.test('a single attempt, and one that the broker marks as the last, are reporte
   for (const [options, more] of [
     [{ attempts: 1 }, {}],
     [{}, { 'lockstep-last-delivery': 'true' }],
-  ]) {
+  ] as const) {
     const { errors, deliver, saidIn } = await start(fail, options);
     deliver('1', 1, more);
     t.same(await saidIn(100), ['NACK ack-1']);

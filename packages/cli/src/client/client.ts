@@ -53,6 +53,7 @@ export function clientFailure(error: unknown, uri: string): CommandError {
       );
     case 'aborted':
     case 'closed':
+    case 'dropped':
     case 'misuse':
       return new CommandError(exitCodes.failed, message, error);
   }
