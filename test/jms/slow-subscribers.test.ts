@@ -169,7 +169,10 @@ const master = await cluster.settled();
 for (const burst of bursts.filter(({ isSample }) => isSample || !isShortRun)) {
   t.test(`each way to subscribe gets a burst of ${burst.name} messages`, async (t) => {
     const node = cluster.nodes.find((one) => one !== master && burst.name === 'large') ?? master;
-    const client = await connect(`tcp://127.0.0.1:${node.stompPort}`);
+    // A client that connects again would wait for ever for the messages that it has missed.
+    const { promise: lost, resolve } = Promise.withResolvers<string>();
+    const onDisconnected = (): void => resolve("Lockstep's client was disconnected");
+    const client = await connect(`tcp://127.0.0.1:${node.stompPort}`, { onDisconnected });
     t.teardown(async () => client.close());
     const scene = { ...burst, t, node, client, topic: burst.name };
     const [fast, frozen] = [
@@ -181,12 +184,12 @@ for (const burst of bursts.filter(({ isSample }) => isSample || !isShortRun)) {
     const outcomes = { ...(await startJms(scene)), ...(await startStomp(scene)), ...(await startOwnClient(scene)) };
     await produce(scene);
     t.equal(await awaitBurst(fast, burst), 'ok', 'the fast one');
-    for (const [name, outcome] of Object.entries(outcomes)) t.equal(await outcome, 'ok', name);
+    for (const [name, outcome] of Object.entries(outcomes)) t.equal(await Promise.race([outcome, lost]), 'ok', name);
     const spool = join(node.data, 'spool');
     t.ok(existsSync(spool) && readdirSync(spool).length > 0, 'the messages of the frozen ones are on the disk');
     frozen.resume();
     t.equal(await awaitBurst(frozen, burst), 'ok', 'the frozen one');
-    t.equal(await runStandingLoop(async () => {}), 'ok', 'the loop that stood still');
+    t.equal(await Promise.race([runStandingLoop(async () => {}), lost]), 'ok', 'the loop that stood still');
     await until('an empty spool', () => readdirSync(spool).length === 0);
   });
 }

@@ -1,3 +1,4 @@
+import type { SpoolPort } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 
@@ -37,6 +38,27 @@ t.test('topic messages get their frames only when the pool has room', async (t) 
   t.same([first.isDropped, second.isDropped], [false, false], 'nobody is closed while the pool has room');
   for (let round = 0; round < 24; round++) await read(bench, 'second', second);
   t.same([first, second].map(deliveriesOf), [10, 50]);
+});
+
+t.test('topic messages without room in the pool move to the spool when memory is short', async (t) => {
+  let writtenBytes = 0;
+  const spool: SpoolPort = {
+    memoryBytes: 100 * kib,
+    capacityBytes: () => 1e9,
+    isOpenTo: () => true,
+    write: (_file, blocks) => blocks.forEach(({ length }) => (writtenBytes += length)),
+    read() {},
+    remove() {},
+  };
+  const bench = await RunnerBench.start(1e9, smallPool, { spool });
+  const frozen = await stalledSubscriber(bench, 'frozen', 10 * kib, 20);
+  for (let token = 21; token <= 100; token++) bench.send('to-frozen', token, 10 * kib, '/topic/frozen');
+  await bench.commitAll();
+  t.match(bench.broker.edge.topics(), [{ waitingMessages: 80 }], 'they do not wait in the outbox');
+  bench.gauge.set({ totalBytes: 66 * percent });
+  await bench.turn();
+  await bench.pass(1000);
+  t.same([writtenBytes > 700 * kib, isClosed(frozen)], [true, false]);
 });
 
 t.test('while producers wait, a session gets no more than its share of the pool', async (t) => {
