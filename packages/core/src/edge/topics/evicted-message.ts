@@ -21,7 +21,7 @@ export class EvictedMessage {
     this.destination = message.destination;
     this.bytes = memoryBytesOf(message);
     this.block.readers++;
-    this.block.evicted!.push(this);
+    this.block.evicted!.push(true);
   }
 
   /** Null: its block is not in memory. */
@@ -32,7 +32,7 @@ export class EvictedMessage {
   /** A holder has no further use for it. */
   release(): void {
     if (--this.holders > 0) return;
-    this.block.evicted![this.index] = null;
+    this.block.evicted![this.index] = false;
     this.#blocks.releaseEvicted(this.block, this.bytes);
   }
 }

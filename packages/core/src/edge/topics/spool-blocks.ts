@@ -1,6 +1,5 @@
 import type { SpoolPort } from '../../model/spool-port.ts';
 import { memoryBytesOf } from '../../state/limits/costs.ts';
-import type { EvictedMessage } from './evicted-message.ts';
 import { decodeRecords, encodeRecords } from './spool-records.ts';
 import type { SpoolRecord, SpoolRecords } from './spool-records.ts';
 
@@ -42,14 +41,14 @@ type BlockKind = 'published' | 'evicted';
 export class SpoolBlock {
   /** Later blocks have higher numbers. */
   readonly number: number;
-  /** What stands for each of its messages, as long as that has holders; null: the block is for cursors. */
-  readonly evicted: (EvictedMessage | null)[] | null;
+  /** For each of its evicted messages, whether that has holders; null: the block is for cursors. */
+  readonly evicted: boolean[] | null;
   /** Null: they are only on the disk. */
   records: SpoolRecords | null = [];
   length = 0;
   /** The memory that its messages take. All sizes of the spool are counted in this way. */
   bytes = 0;
-  /** The number of cursors that have yet to take a message from it, or of its `evicted`. */
+  /** The number of cursors that have yet to take a message from it, or of its evicted messages with holders. */
   readers = 0;
   /** Its file, and its index there; null: the write has not begun. */
   place: { readonly file: SpoolFile; readonly index: number } | null = null;
@@ -244,8 +243,7 @@ export class SpoolBlocks {
     let bytes = 0;
     for (const [i, record] of records.entries()) {
       if (record === null) continue;
-      if (evicted === null ? this.#isAwaited(block, i, record) : evicted[i] !== null)
-        bytes += memoryBytesOf(record.message);
+      if (evicted === null ? this.#isAwaited(block, i, record) : evicted[i]!) bytes += memoryBytesOf(record.message);
       else records[i] = null;
     }
     this.#shrink(block, bytes);
