@@ -19,13 +19,21 @@ import { until } from '../harness/until.ts';
 import { javaOptionsFor } from './java.ts';
 import { openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 
+interface Burst {
+  readonly name: string;
+  readonly count: number;
+  readonly bytes: number;
+  /** The time that a slow subscriber takes for each message. */
+  readonly pauseMs: number;
+  readonly isSample: boolean;
+}
+
 const slowMs = isShortRun ? 1000 : 70_000;
 /** Each burst exceeds what a window, a backlog and the buffer of a client hold together. */
-const bursts = [
+const bursts: readonly Burst[] = [
   { name: 'small', count: 60_000, bytes: 1000, pauseMs: 50, isSample: false },
   { name: 'large', count: 1200, bytes: 50_000, pauseMs: 500, isSample: true },
-] as const;
-type Burst = (typeof bursts)[number];
+];
 /** A second topic gets one message for so many of the first. */
 const secondEvery = 10;
 
