@@ -1,17 +1,17 @@
-import type { HeldMessage } from './evicted-message.ts';
+import type { MessageOrEvicted } from './evicted-message.ts';
 
 /** From this length on, if most delivered messages in the list are settled, the others move to `#stragglers`. */
 const sparseLengthMin = 1024;
 
 export interface Delivery {
-  message: HeldMessage;
+  message: MessageOrEvicted;
   readonly count: number;
 }
 
 /** Unacknowledged messages of a topic subscription, by delivery tag. Tags increase by one. */
 export class DeliveredMessages {
   /** Starts with the message of `#firstTag`; null: settled. */
-  readonly #messages: (HeldMessage | null)[] = [];
+  readonly #messages: (MessageOrEvicted | null)[] = [];
   #firstTag: number;
   /** The messages in `#messages` that are not settled. */
   #listed = 0;
@@ -19,7 +19,7 @@ export class DeliveredMessages {
    * Unsettled messages below `#firstTag`, by tag. In `#messages`, a message that is never settled would keep the slots
    * of all later messages alive.
    */
-  #stragglers: Map<number, HeldMessage> | null = null;
+  #stragglers: Map<number, MessageOrEvicted> | null = null;
   /** Delivery counts of redelivered messages, by tag. */
   readonly #counts = new Map<number, number>();
 
@@ -32,7 +32,7 @@ export class DeliveredMessages {
   }
 
   /** `count`: deliveries of the message, including this one. Returns its tag. */
-  add(message: HeldMessage, count: number): number {
+  add(message: MessageOrEvicted, count: number): number {
     const tag = this.nextTag;
     if (this.#messages.length >= sparseLengthMin && this.#messages.length > 4 * this.#listed) this.#moveStragglers();
     this.#messages.push(message);
@@ -42,7 +42,7 @@ export class DeliveredMessages {
   }
 
   /** Null: the tag is unknown or already settled. */
-  find(tag: number): HeldMessage | null {
+  find(tag: number): MessageOrEvicted | null {
     return (tag < this.#firstTag ? this.#stragglers?.get(tag) : this.#messages[tag - this.#firstTag]) ?? null;
   }
 
@@ -62,11 +62,11 @@ export class DeliveredMessages {
     return { message, count };
   }
 
-  list(): HeldMessage[] {
+  list(): MessageOrEvicted[] {
     return [...(this.#stragglers?.values() ?? []), ...this.#messages.filter((message) => message !== null)];
   }
 
-  replaceAll(replace: (message: HeldMessage) => HeldMessage): void {
+  replaceAll(replace: (message: MessageOrEvicted) => MessageOrEvicted): void {
     for (const [tag, message] of this.#stragglers ?? []) this.#stragglers!.set(tag, replace(message));
     for (const [i, message] of this.#messages.entries()) if (message !== null) this.#messages[i] = replace(message);
   }

@@ -37,4 +37,4 @@ export class EvictedMessage {
   }
 }
 
-export type HeldMessage = Message | EvictedMessage;
+export type MessageOrEvicted = Message | EvictedMessage;

@@ -1,5 +1,5 @@
 import type { Message } from '../../model/effects.ts';
-import type { HeldMessage } from './evicted-message.ts';
+import type { MessageOrEvicted } from './evicted-message.ts';
 
 /**
  * Finds the messages that follow a gap in one topic subscription. Such a message has `gap:true` in each of its
@@ -7,7 +7,7 @@ import type { HeldMessage } from './evicted-message.ts';
  */
 export class TopicGaps {
   /** The messages that follow a gap, while they wait or are unsettled. */
-  readonly #marked = new Set<HeldMessage>();
+  readonly #marked = new Set<MessageOrEvicted>();
   /** There is a gap before the backlog's first message. */
   #isAtFront = false;
   /** There is a gap behind the backlog's last message. */
@@ -59,12 +59,12 @@ export class TopicGaps {
   }
 
   /** The message has been evicted, or has returned to memory. */
-  replace(before: HeldMessage, after: HeldMessage): void {
+  replace(before: MessageOrEvicted, after: MessageOrEvicted): void {
     if (this.#marked.delete(before)) this.#marked.add(after);
   }
 
   /** The message is settled for good. */
-  forget(message: HeldMessage): void {
+  forget(message: MessageOrEvicted): void {
     this.#marked.delete(message);
   }
 }

@@ -16,7 +16,7 @@ import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-sess
 import { DeliveredMessages } from './delivered-messages.ts';
 import type { Delivery } from './delivered-messages.ts';
 import { EvictedMessage } from './evicted-message.ts';
-import type { HeldMessage } from './evicted-message.ts';
+import type { MessageOrEvicted } from './evicted-message.ts';
 import type { SpoolCursor } from './spool-cursor.ts';
 import { TopicGaps } from './topic-gaps.ts';
 import type { TopicFilter } from './topic-filters.ts';
@@ -293,7 +293,7 @@ export class TopicSubscription {
    * of the cursor.
    */
   evict(evictOne: (message: Message) => EvictedMessage, includesBacklog: boolean): void {
-    const replace = (message: HeldMessage): EvictedMessage => {
+    const replace = (message: MessageOrEvicted): EvictedMessage => {
       if (message instanceof EvictedMessage) return message;
       const evicted = evictOne(message);
       this.#gaps?.replace(message, evicted);
@@ -433,7 +433,7 @@ export class TopicSubscription {
   }
 }
 
-function messageBytes(message: HeldMessage): number {
+function messageBytes(message: MessageOrEvicted): number {
   if (message instanceof EvictedMessage) return message.bytes - memoryOverheadBytes;
   return message.headerBlock.length + message.body.length;
 }
