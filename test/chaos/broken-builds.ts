@@ -135,7 +135,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'prepares-replayed-branches': {
     edits: [
       {
-        file: 'xa/xa-branches.ts',
+        file: 'xa/open-branches.ts',
         from: 'const obstacle = transaction.findObstacle();',
         to: 'if (transaction.acknowledged.size === 0) return null; const obstacle = transaction.findObstacle();',
       },

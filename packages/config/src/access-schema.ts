@@ -141,3 +141,12 @@ export const restricted = sectionKey(
     ).prefault('1MiB'),
   },
 );
+
+export const xaRecovery = sectionKey(
+  'Who can finish the XA branches of other users: see docs/clients/xa.md#recovery.',
+  {
+    groups: groups(
+      'Groups whose users recover, commit and roll back the prepared branches of all users of their virtual host. `*` means every client that is not restricted.',
+    ),
+  },
+);

@@ -33,7 +33,7 @@ journal:
   fsync: always
 \`\`\`
 
-Keep \`users\`, \`ldap\`, \`oidc\`, \`permissions\`, \`restricted\`, \`populateJMSXUserID\`, \`hosts\`, \`virtualHosts\`, \`destinations\`, \`exchanges\` and \`links\` in the
+Keep \`users\`, \`ldap\`, \`oidc\`, \`permissions\`, \`restricted\`, \`xaRecovery\`, \`populateJMSXUserID\`, \`hosts\`, \`virtualHosts\`, \`destinations\`, \`exchanges\` and \`links\` in the
 [settings of the broker](../operate/settings.md), which all nodes share.
 
 | value | notation |

@@ -381,6 +381,7 @@ function settleSecurity(
     hosts: values.hosts ?? null,
     ...(values.anonymousNeedsPermissions && { anonymousNeedsPermissions: true }),
     ...(values.restricted && { restricted: values.restricted }),
+    ...(values.xaRecovery && { xaRecovery: values.xaRecovery }),
     ...(values.populateJMSXUserID && { populateJMSXUserID: true }),
     ...(values.virtualHosts && { virtualHosts: values.virtualHosts }),
     ...loginSettings(values, (key, text) => {

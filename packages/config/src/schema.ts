@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-import { listener, permission, restricted, tls, user } from './access-schema.ts';
+import { listener, permission, restricted, tls, user, xaRecovery } from './access-schema.ts';
 import { clusterSection, clusterTlsSection } from './cluster-schema.ts';
 import { destinationKey, duplicatesKey } from './destination-schema.ts';
 import { exchangeKey } from './exchange-schema.ts';
@@ -202,6 +202,7 @@ export const configSchema = sectionKey('', {
     'Permissions of user groups. The first entry that matches a destination applies. Without a matching entry, nobody has access. Without `permissions`, every user can do everything.',
   ).optional(),
   restricted: restricted.optional(),
+  xaRecovery: xaRecovery.optional(),
   populateJMSXUserID: flagKey(
     "Whether the broker puts the sender's login into the header and JMS property `JMSXUserID` of each message, in place of the sender's own value. A message of a client without a login has none. Links pass the header on unchanged.",
   ).prefault(false),
@@ -278,6 +279,7 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   oidc: Object.keys(oidc.shape),
   permissions: Object.keys(permission.shape),
   restricted: Object.keys(restricted.shape),
+  xaRecovery: Object.keys(xaRecovery.shape),
   destinations: Object.keys(destinationKey.shape),
   exchanges: Object.keys(exchangeKey.shape),
   virtualHosts: Object.keys(virtualHostKey.shape),

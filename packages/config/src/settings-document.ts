@@ -15,6 +15,7 @@ export const documentKeys: readonly string[] = [
   'users',
   'permissions',
   'restricted',
+  'xaRecovery',
   'populateJMSXUserID',
   'destinations',
   'exchanges',

@@ -288,14 +288,27 @@ export type {
   SessionEndpoint,
   SubscribeRequest,
 } from './port/broker-port.ts';
-export { branchActions, branchesPerOwnerMax, isDecidedByOperator, isPreparing, isUndecided } from './model/branches.ts';
+export {
+  branchActions,
+  branchesPerOwnerMax,
+  branchPartsLevel,
+  concernsPart,
+  isCommitted,
+  isDecidedByOperator,
+  isPreparing,
+  isUndecided,
+  nextToPrepare,
+  partLost,
+} from './model/branches.ts';
 export type {
   BranchAction,
+  BranchName,
   BranchOrder,
   BranchOwner,
   BranchReader,
   BranchStatus,
   BranchView,
+  PartGoal,
   OperatorAction,
 } from './model/branches.ts';
 export { withoutRoute } from './model/destinations/topic-route.ts';

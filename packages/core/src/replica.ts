@@ -351,10 +351,17 @@ export class Replica {
     return this.#state.sequences.get(node)?.run ?? null;
   }
 
-  /** Nodes whose clients have temporary queues or may hold messages. */
+  /** Changes whenever a node starts. A copy of the broker has another one as soon as it serves clients. */
+  get runs(): string {
+    return Array.from(this.#state.sequences.values(), ({ run }) => run).join('.');
+  }
+
+  /** Nodes whose clients have temporary queues or parts of branches, or may hold messages. */
   get nodesWithClients(): readonly string[] {
-    const sequences = [...this.#state.sequences.values()];
-    return sequences.flatMap(({ node, registrations, owners }) => (registrations.size + owners.size > 0 ? [node] : []));
+    const withParts = this.#state.branches.parts.listEpochs();
+    return [...this.#state.sequences.values()]
+      .filter(({ epoch, registrations, owners }) => registrations.size + owners.size > 0 || withParts.has(epoch))
+      .map(({ node }) => node);
   }
 
   /** Finds a named temporary destination by its full name, or by a name that the login has chosen. */

@@ -26,7 +26,7 @@ const [orders, invoices] = ['/queue/orders', '/queue/invoices'];
 const name = { host: '/', login: 'shop', xid: 'x' };
 
 function order(of: string, action: BranchAction, xid = 'x', login = 'shop'): UnsentRequest {
-  const branch = { ...name, login, xid, action };
+  const branch = { ...name, login, xid, action, part: session(of), cause: action === 'leave' ? 'refused' : '' };
   return { type: 'commit', session: session(of), sends: [], settlements: [], branch };
 }
 

@@ -137,6 +137,7 @@ export class RunnerBench {
       log: () => ({
         propose: (commands) => this.#propose(commands),
         leading: this.leading,
+        level: Infinity,
         raft: { persistedIndex: this.persistedIndex, isInContact: true },
         progress: { isPending: false, steps: 0 },
         isWitness: false,

@@ -68,6 +68,7 @@ export class TranslationBench {
       ...{
         broker: 'shop',
         resourceId: 'shop:a:1',
+        sharedResourceId: () => null,
         version: '1.0.0',
         clock,
         heartBeatTimers: clock,
@@ -77,7 +78,13 @@ export class TranslationBench {
       log: { ...silentLogger, warn: (message) => this.warnings.push(message) },
       serving: () => ({
         ...{ isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
-        branches: { statusOf: (xid) => this.branchStatuses.get(xid) ?? 'unknown', listUnfinished: () => [] },
+        branches: {
+          ...{ owner: { host: '/', login: '' }, recordsParts: false, recoversOthers: false },
+          statusOf: (xid) => this.branchStatuses.get(xid) ?? 'unknown',
+          partsOf: () => ({ goal: null, hasOwn: false, hasOthers: false, isNext: false, failure: undefined }),
+          findOtherOwner: () => undefined,
+          listUnfinished: () => [],
+        },
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
       adviceFor: (protocol) => `advice for ${protocol}`,

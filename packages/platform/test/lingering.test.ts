@@ -1,4 +1,4 @@
-import { BlockedProducers, defaultPolicy } from '@lockstep/core';
+import { BlockedProducers, defaultPolicy, Replica } from '@lockstep/core';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { InputBudget, silentLogger } from '@lockstep/kernel';
@@ -24,7 +24,8 @@ class EndedSessions implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
-  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
+  readonly branches = new Replica().branches;
+  readonly recordsBranchParts = false;
   readonly isAtMaster = false;
   readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;

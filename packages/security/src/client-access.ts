@@ -11,6 +11,7 @@ export interface CurrentSecurity {
   readonly hasUsers: boolean;
   readonly refusesGuests: string | null;
   readonly populatesUserId: boolean;
+  recoversBranches(who: Grantee): boolean;
   user(name: string): UserSettings | undefined;
   groupsOf(user: string | null): readonly string[];
   findRefusal(entryPoint: EntryPoint): EntryPointRefusal | null;
@@ -62,6 +63,10 @@ export class ClientAccess implements Access {
 
   get populatesUserId(): boolean {
     return this.#security.populatesUserId;
+  }
+
+  get recoversBranches(): boolean {
+    return this.#security.recoversBranches(this);
   }
 
   get generation(): number {

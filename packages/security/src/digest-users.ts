@@ -12,7 +12,7 @@ import type { SecuritySettings } from './security-settings.ts';
  */
 export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string | null {
   if (!hasLogins(settings)) return null;
-  const { users, permissions, restricted } = settings;
+  const { users, permissions, restricted, xaRecovery } = settings;
   const realms = Object.values(realmsOf(settings)).filter((realm) => realm !== null);
   const listed = users.map(({ name, password, isHashedHere, groups, link }) => {
     return [name, isHashedHere === true ? true : password, sorted(groups), link];
@@ -28,6 +28,7 @@ export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string |
     rules ?? null,
     ...realms,
     ...ofRestricted,
+    ...(xaRecovery === undefined ? [] : [{ xaRecovery: sorted(xaRecovery.groups) }]),
   ]);
   return hash('sha256', text, 'base64');
 }

@@ -45,6 +45,7 @@ export interface GroupPermissions {
   requiredHosts(who: Grantee): readonly string[];
   restrictionOf(who: Grantee): RestrictedLimits | null;
   readonly populatesUserId: boolean;
+  recoversBranches(who: Grantee): boolean;
   /** Has all sessions check their permissions again. */
   recheckSessions(): void;
 }
@@ -127,6 +128,10 @@ export class ExternalAccess implements Access {
 
   get populatesUserId(): boolean {
     return this.#parts.permissions.populatesUserId;
+  }
+
+  get recoversBranches(): boolean {
+    return this.#parts.permissions.recoversBranches(this);
   }
 
   get generation(): number {

@@ -27,7 +27,7 @@ import { isRabbitMqHash, parsePasswordHash, PASSWORD_COST } from './password-has
 import type { PasswordHash } from './password-hash.ts';
 import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
-import { allPermissions, PermissionRules } from './permission-rules.ts';
+import { allows, allPermissions, PermissionRules } from './permission-rules.ts';
 import type { Grantee } from './permission-rules.ts';
 import { isToken, missingLogin, refused, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
 import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
@@ -286,12 +286,17 @@ export class NodeSecurity implements NodeAccess {
     return this.#hosts.isOperator(who);
   }
 
-  /** See `Access.restriction`. */
   /** See `Access.populatesUserId`. */
   get populatesUserId(): boolean {
     return this.#settings.populateJMSXUserID === true;
   }
 
+  /** See `Access.recoversBranches`. */
+  recoversBranches({ groups }: Grantee): boolean {
+    return allows(this.#settings.xaRecovery?.groups ?? [], groups);
+  }
+
+  /** See `Access.restriction`. */
   restrictionOf(who: Grantee): RestrictedLimits | null {
     return this.#hosts.restrictionOf(who);
   }

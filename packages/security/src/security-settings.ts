@@ -72,6 +72,8 @@ export interface SecuritySettings {
   readonly permissions: readonly PermissionRule[] | null;
   /** Absent: no user is restricted. */
   readonly restricted?: RestrictedSettings | undefined;
+  /** The groups for `Access.recoversBranches`; absent: none. */
+  readonly xaRecovery?: { readonly groups: readonly string[] } | undefined;
   /** See `Access.populatesUserId`. */
   readonly populateJMSXUserID?: boolean;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */

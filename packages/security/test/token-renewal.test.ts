@@ -38,6 +38,7 @@ async function startSession() {
     restrictionOf: () => null,
     populatesUserId: false,
     roleIn: () => 'user' as const,
+    recoversBranches: () => false,
     recheckSessions() {},
   };
   const logins = new ExternalLogins({ ldap: create, oidc: create }, permissions, { fingerprint: () => '' }, clock);

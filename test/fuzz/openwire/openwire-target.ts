@@ -44,6 +44,7 @@ class OpenWireRun {
     const translated = new OpenWireConnection(this.#connection, {
       ...{ ...shared, broker: 'paris', version: '0', heartBeatTimers: clock },
       resourceId: 'paris:a:1',
+      sharedResourceId: () => null,
       serving: () => served,
       adviceFor: () => '',
     });

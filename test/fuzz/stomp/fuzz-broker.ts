@@ -1,4 +1,4 @@
-import { defaultPolicy } from '@lockstep/core';
+import { defaultPolicy, Replica } from '@lockstep/core';
 import { DestinationPattern, splitComposite } from '@lockstep/core';
 import { messageFilter } from '@lockstep/stomp-server';
 import { SUM, sumOf } from './grammar.ts';
@@ -90,7 +90,8 @@ export class FuzzBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
-  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
+  readonly branches: Replica['branches'] = new Replica().branches;
+  readonly recordsBranchParts = false;
   readonly isAtMaster = false;
   readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;

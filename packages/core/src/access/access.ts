@@ -113,6 +113,8 @@ export interface Access {
   maySendAs(user: string): boolean;
   /** Whether the broker writes `user` into the header `JMSXUserID` of the client's messages. Absent: it does not. */
   readonly populatesUserId?: boolean;
+  /** Whether the client may list and decide the XA branches of the other users of its virtual host. Absent: it may not. */
+  readonly recoversBranches?: boolean;
   /**
    * Returns the reason to refuse the action on a canonical destination, which can be composite or contain wildcards;
    * null: it is permitted. Destination null: the whole broker. `temporaryOwner`: owner of the connection's temporary

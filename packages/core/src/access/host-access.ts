@@ -43,6 +43,10 @@ export abstract class NarrowedAccess implements Access {
     return this.whole.populatesUserId === true;
   }
 
+  get recoversBranches(): boolean {
+    return this.whole.recoversBranches === true;
+  }
+
   maySendAs(user: string): boolean {
     return this.whole.maySendAs(user);
   }

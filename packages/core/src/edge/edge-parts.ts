@@ -44,7 +44,7 @@ export class EdgeParts implements EdgeContext {
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
-  readonly branches: OwnBranches = new OwnBranches(this, this.consumers);
+  readonly branches: OwnBranches = new OwnBranches(this, this.consumers, this.sequence);
   readonly localCopies: LocalCopySubscriptions = new LocalCopySubscriptions(this);
   readonly readers: StreamReaders;
   readonly multiQueue: MultiQueueSubscriptions = new MultiQueueSubscriptions(this, this.consumers, this.localCopies);
@@ -68,6 +68,7 @@ export class EdgeParts implements EdgeContext {
     this.pulls = new Pulls(this, this.multiQueue, this.topics);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);
+    this.branches.followState();
     this.topicMessages = new TopicMessages(this, this.topics, this.sequence, this.branches);
   }
 }

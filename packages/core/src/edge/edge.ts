@@ -67,6 +67,7 @@ export class Edge {
       consumers,
       this.#parts.pulls,
       cancellations,
+      this.#parts.branches,
       sequence.publications,
     ]);
   }
@@ -362,6 +363,7 @@ export class Edge {
 
   /** The log has opened a sequence for a node and its process `run`. */
   handleSequenceOpened(node: string, run: string, epoch: number, effects: BrokerEffect[]): void {
+    this.#options.onNodeStart();
     if (node === this.#options.node) this.#attachment.setEpoch(run === this.#options.run ? epoch : 0, effects);
   }
 
@@ -414,6 +416,8 @@ export class Edge {
     multiQueue.checkAllQueues();
     this.#parts.readers.handleRestored();
     this.#sessions.temporaries.handleRestored();
+    this.#parts.branches.followState();
+    this.#options.onNodeStart();
     const sequence = state.sequences.get(this.#options.node);
     this.#attachment.setEpoch(sequence?.run === this.#options.run ? sequence.epoch : 0, effects);
     if (sequence !== undefined && sequence.epoch === proposals.epoch)

@@ -5,6 +5,9 @@ import type { LogPosition } from '@lockstep/kernel';
 /** The most branches that one user may have prepared, or decided by an operator and not forgotten. */
 export const branchesPerOwnerMax = 10_000;
 
+/** From this feature level on, the log records the parts of each branch. */
+export const branchPartsLevel = 12;
+
 export interface BranchOwner {
   readonly host: string;
   /** Empty: the client has not logged in. */
@@ -28,7 +31,36 @@ export interface BranchName extends BranchOwner {
  * - `handBack`: like `rollBack`, but the consumers that have acknowledged the messages hold them again.
  * - `forget`: the manager has learnt of an operator's decision.
  */
-export const branchActions = ['prepare', 'prepareOnce', 'abandon', 'commit', 'rollBack', 'handBack', 'forget'] as const;
+const wholeActions = ['prepare', 'prepareOnce', 'abandon', 'commit', 'rollBack', 'handBack', 'forget'] as const;
+
+/**
+ * What a session can do with its *part* of a branch, which is the work that it has done under the branch's name. The
+ * order is stored in logs.
+ *
+ * - `enlist`: the session has a part. The branch can no longer be prepared or committed without it.
+ * - `enlistOnce`: the same, unless a branch with that name has been decided. The request may be a repetition.
+ * - `commitAlone`: commits the transaction in one phase, if the branch has no other part.
+ * - `collect`: asks the sessions to prepare their parts, one after the other. The last one prepares the branch.
+ * - `collectAndCommit`: the same, and the last one commits the branch.
+ * - `preparePart`: like `prepare`, for the part whose turn it is. For the first part, it includes `collect`.
+ * - `handBackPart`: rolls the branch back. Each session ends its own part that way, and holds its messages again.
+ * - `leave`: the part is lost. Unless the branch is prepared, it fails.
+ */
+const partActions = [
+  'enlist',
+  'enlistOnce',
+  'commitAlone',
+  'collect',
+  'collectAndCommit',
+  'preparePart',
+  'handBackPart',
+  'leave',
+] as const;
+
+export const branchActions: readonly [...typeof wholeActions, ...typeof partActions] = [
+  ...wholeActions,
+  ...partActions,
+];
 export type BranchAction = (typeof branchActions)[number];
 
 /** What an operator can decide. */
@@ -36,6 +68,22 @@ export type OperatorAction = Extract<BranchAction, 'commit' | 'rollBack' | 'forg
 
 export interface BranchOrder extends BranchName {
   readonly action: BranchAction;
+  /** The session that asks. It is only stored and sent if `concernsPart`. */
+  readonly part: string;
+  /** For `leave`: why the branch fails, as text for its manager. Otherwise empty. */
+  readonly cause: string;
+}
+
+/** What a branch's parts are asked to do. `work`: nothing yet. The order is stored in snapshots. */
+export const partGoals = ['work', 'prepare', 'commit', 'rollBack'] as const;
+export type PartGoal = (typeof partGoals)[number];
+
+export interface PartListView extends BranchName {
+  /** For each session with a part, the epoch of its node's sequence. In the order of their enlistment. */
+  readonly sessions: ReadonlyMap<string, number>;
+  /** The sessions whose parts are not prepared, in the same order. */
+  readonly unprepared: ReadonlySet<string>;
+  readonly goal: PartGoal;
 }
 
 /**
@@ -50,6 +98,9 @@ export interface BranchOrder extends BranchName {
  *      +------> abandoned
  * ```
  *
+ * A branch with several parts is `joining` while only some of them are prepared. It then becomes `prepared`,
+ * `committed` or `rolledBack`.
+ *
  * A branch is `revived` if the broker has lost log entries since it was prepared, as in a restore. One of them may have
  * committed it, and its manager would roll back a branch that it has forgotten.
  */
@@ -62,6 +113,7 @@ export const branchStatuses = [
   'abandoned',
   'committedByOperator',
   'rolledBackByOperator',
+  'joining',
 ] as const;
 export type BranchStatus = (typeof branchStatuses)[number];
 
@@ -91,7 +143,7 @@ export interface BranchView extends BranchName {
   readonly mayHaveSent: boolean;
   /** By position, in their order. After a commit: those that have not entered their queues yet. */
   readonly sends: ReadonlyMap<number, BranchSend>;
-  /** Empty once the branch is decided. */
+  /** Empty once the branch is decided, and its parts have taken their messages back. */
   readonly held: readonly BranchMessages[];
 }
 
@@ -100,6 +152,12 @@ export interface BranchReader {
   statusOf(name: BranchName): BranchStatus;
   /** The branches that wait for a decision, or for their manager to learn of an operator's. Oldest first. */
   listUnfinished(owner?: BranchOwner): readonly BranchView[];
+  /** The oldest of these branches with that id in the virtual host, whoever owns it. */
+  findUnfinished(host: string, xid: string): BranchView | undefined;
+  /** Undefined: no session has a part of the branch, or its only part is prepared. */
+  partsOf(name: BranchName): PartListView | undefined;
+  /** Why the branch can only be rolled back; undefined: it has lost no part, or its manager has rolled it back. */
+  failureOf(name: BranchName): string | undefined;
 }
 
 export function isUndecided(status: BranchStatus): boolean {
@@ -107,8 +165,12 @@ export function isUndecided(status: BranchStatus): boolean {
 }
 
 /** Whether the branch has effects that its queues do not show yet. */
-export function isPending({ status, sends }: BranchView): boolean {
-  return isUndecided(status) || sends.size > 0;
+export function isPending({ status, sends, held }: BranchView): boolean {
+  return isUndecided(status) || sends.size > 0 || held.length > 0;
+}
+
+export function isCommitted(status: BranchStatus): boolean {
+  return status === 'committed' || status === 'committedByOperator';
 }
 
 export function isDecidedByOperator(status: BranchStatus): boolean {
@@ -116,7 +178,20 @@ export function isDecidedByOperator(status: BranchStatus): boolean {
 }
 
 export function isPreparing({ action }: Pick<BranchOrder, 'action'>): boolean {
-  return action === 'prepare' || action === 'prepareOnce';
+  return action === 'prepare' || action === 'prepareOnce' || action === 'preparePart';
+}
+
+export function isEnlisting({ action }: Pick<BranchOrder, 'action'>): boolean {
+  return action === 'enlist' || action === 'enlistOnce';
+}
+
+export function concernsPart({ action }: Pick<BranchOrder, 'action'>): boolean {
+  return branchActions.indexOf(action) >= wholeActions.length;
+}
+
+/** The session whose turn it is to prepare its part, once the branch is collected. */
+export function nextToPrepare({ unprepared }: PartListView): string | undefined {
+  return unprepared.values().next().value;
 }
 
 export function ownerKeyOf({ host, login }: BranchOwner): string {
@@ -126,3 +201,7 @@ export function ownerKeyOf({ host, login }: BranchOwner): string {
 export function branchKeyOf({ host, login, xid }: BranchName): string {
   return JSON.stringify([host, login, xid]);
 }
+
+/** The cause of a branch's failure if a session has ended with its part. */
+export const partLost =
+  'A connection with work in the XA branch has ended, or its node has lost the master, before the branch was prepared. Repeat the transaction.';

@@ -133,6 +133,8 @@ export type Effect =
    * that the session itself had requested by then.
    */
   | { readonly type: 'caughtUp'; readonly session: SessionId }
+  /** The status or the parts of a branch in which the session has worked may have changed: see `BranchReader`. */
+  | { readonly type: 'branchChanged'; readonly session: SessionId; readonly xid: string }
   /**
    * The broker has ended the session and forgotten it: report the reason to the client and close the connection.
    * Requests in flight are ignored, and `endSession` may be omitted.

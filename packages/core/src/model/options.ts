@@ -90,6 +90,8 @@ export interface BrokerOptions {
   readonly timeToLiveOf: (message: Pick<NewMessage, 'envelope' | 'headerBlock'>) => number;
   /** A queue has destroyed its first message for that reason. Not called while the node replays its log. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;
+  /** `Replica.runs` may have changed. */
+  readonly onNodeStart: () => void;
   /** Builds the message for an advisory. */
   readonly advisoryOf: (advisory: Advisory) => NewMessage;
   /** Access to the records that the master needs to evaluate selectors. */
@@ -164,6 +166,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   wallMs: () => 0,
   monotonicMs: () => 0,
   featureLevel: () => Infinity,
+  onNodeStart: () => {},
   checksInvariants: true,
   policyOf: defaultPolicyOf,
   collectors: () => [],

@@ -140,6 +140,8 @@ export interface BrokerPort {
   readonly isAtMaster: boolean;
   /** The branches of two-phase commit, as far as this node has applied them. */
   readonly branches: BranchReader;
+  /** Whether the feature level lets sessions enlist in branches. */
+  readonly recordsBranchParts: boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -2,8 +2,8 @@
 import { assert } from '@lockstep/kernel';
 import type { ByteReader, LogPosition } from '@lockstep/kernel';
 
-import { branchStatuses } from '../model/branches.ts';
-import type { BranchSend, BranchStatus, BranchView } from '../model/branches.ts';
+import { branchStatuses, partGoals } from '../model/branches.ts';
+import type { BranchSend, BranchStatus, BranchView, PartListView } from '../model/branches.ts';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeRuns } from '../model/commands/encoder.ts';
@@ -11,7 +11,7 @@ import { readRuns } from '../model/commands/settlements-reader.ts';
 import type { Branch, Branches } from '../state/branches/branches.ts';
 
 /** The sends and the held messages of a branch precede it. */
-const itemKind = { send: 1, held: 2, branch: 3, outcome: 4 } as const;
+const itemKind = { send: 1, held: 2, branch: 3, outcome: 4, part: 5, failure: 6 } as const;
 
 /** Keeps an item far below the size of a chunk, however scattered the positions are. */
 const heldPerItemMax = 1000;
@@ -20,14 +20,30 @@ const heldPerItemMax = 1000;
 export type BranchItem = (out: ByteWriter) => void;
 
 /** Later changes of the state do not affect the result. */
-export function captureBranches({ open, outcomes }: Branches): Iterable<BranchItem> {
+export function captureBranches({ open, outcomes, parts }: Branches): Iterable<BranchItem> {
   const branches = Array.from(open.values(), (branch) => ({ ...branch, sends: new Map(branch.sends) }));
-  return listItems(branches, [...outcomes]);
+  const partItems = [...parts.all()].flatMap(capturePartList);
+  return listItems(branches, [...outcomes], partItems, [...parts.failures]);
+}
+
+function capturePartList({ host, login, xid, goal, sessions, unprepared }: PartListView): BranchItem[] {
+  return Array.from(sessions, ([session, epoch]) => {
+    const isPrepared = !unprepared.has(session);
+    return (out) => {
+      out.byte(itemKind.part);
+      for (const text of [host, login, xid, session]) out.text(text);
+      out.number(epoch);
+      out.byte(partGoals.indexOf(goal));
+      out.byte(isPrepared ? 1 : 0);
+    };
+  });
 }
 
 function* listItems(
   branches: readonly BranchView[],
   outcomes: readonly (readonly [key: string, status: BranchStatus])[],
+  parts: readonly BranchItem[],
+  failures: readonly (readonly [key: string, cause: string])[],
 ): Iterable<BranchItem> {
   for (const branch of branches) {
     for (const send of branch.sends.values()) yield (out) => writeSend(out, send);
@@ -38,6 +54,8 @@ function* listItems(
     yield (out) => writeBranch(out, branch);
   }
   for (const [key, status] of outcomes) yield (out) => writeOutcome(out, key, status);
+  yield* parts;
+  for (const [key, cause] of failures) yield (out) => writeFailure(out, key, cause);
 }
 
 function writeSend(out: ByteWriter, { position, destination, size }: BranchSend): void {
@@ -70,6 +88,12 @@ function writeOutcome(out: ByteWriter, key: string, status: BranchStatus): void 
   out.byte(branchStatuses.indexOf(status));
 }
 
+function writeFailure(out: ByteWriter, key: string, cause: string): void {
+  out.byte(itemKind.failure);
+  out.text(key);
+  out.text(cause);
+}
+
 /** Reads the items into a state. */
 export class BranchItemReader {
   readonly #branches: Branches;
@@ -90,6 +114,8 @@ export class BranchItemReader {
     if (kind === itemKind.send) return this.#readSend(input);
     if (kind === itemKind.held) return this.#readHeld(input);
     if (kind === itemKind.branch) return this.#readBranch(input);
+    if (kind === itemKind.part) return this.#readPart(input);
+    if (kind === itemKind.failure) return void this.#branches.parts.failures.set(input.text(), input.text());
     assert(kind === itemKind.outcome, 'the snapshot has an unknown item about branches');
     this.#branches.outcomes.set(input.text(), readStatus(input));
   }
@@ -107,6 +133,16 @@ export class BranchItemReader {
     const positions = this.#held.at(-1)?.positions;
     assert(positions?.length === from, 'the snapshot lacks held messages of a branch');
     readRuns(input, { position: (position) => void positions.push(position) });
+  }
+
+  #readPart(input: ByteReader): void {
+    const name = { host: input.text(), login: input.text(), xid: input.text() };
+    const session = input.text();
+    const list = this.#branches.parts.add(name, session, input.number());
+    const goal = partGoals[input.byte()];
+    assert(goal !== undefined, 'the snapshot has a part of a branch with an unknown goal');
+    list.goal = goal;
+    if (input.byte() === 1) list.unprepared.delete(session);
   }
 
   #readBranch(input: ByteReader): void {

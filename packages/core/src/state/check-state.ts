@@ -182,6 +182,13 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     expected.addBranch(host, 1);
     for (const { size } of sends.values()) expected.addBranchSend(host, 1, size);
   }
+  for (const { host, sessions } of state.branches.parts.all()) {
+    hosts.add(host);
+    for (const epoch of sessions.values()) {
+      assert(state.openSequence(epoch) !== undefined, 'a part of a branch has outlived its sequence');
+      expected.addBranch(host, 1);
+    }
+  }
   for (const declaration of state.declarations.all()) expected.addDeclaration(declaration, 1);
   assert(costs.all.storeBytes === expected.all.storeBytes, 'the size of the store is wrong');
   assert(costs.all.equals(expected.all), 'the size of the index is wrong');

@@ -60,7 +60,7 @@ export class ReplicatedState {
   readonly sequences: ReadonlyMap<string, ProposalSequenceView> = this.proposalSequences.byNode;
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages, this.declarations.temporaries);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
-  readonly branches: Branches = new Branches(this.messages);
+  readonly branches: Branches = new Branches(this.messages, this.declarations);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
   readonly duplicateIds: DuplicateIds = new DuplicateIds(this.costs, () => this.onRareChange?.());
   readonly settings: SettingsHistory = new SettingsHistory();

@@ -41,7 +41,7 @@ export class StateCommands {
     this.#names = names;
     this.#messages = new MessageCommands(state, names, this.lostEntries);
     this.branches = new BranchCommands(state, names, this.#messages, this.lostEntries);
-    this.#sequences = new SequenceCommands(state, names, this.lostEntries);
+    this.#sequences = new SequenceCommands(state, names, this.lostEntries, this.branches);
     this.#links = new LinkCommands(state, this.lostEntries);
   }
 
@@ -177,15 +177,16 @@ export class StateCommands {
       case commandType.transactionPart:
         this.#messages.addPart(sequence, position, input);
         break;
-      case commandType.transactionEnd: {
-        const ended = this.#messages.endTransaction(sequence, position, input);
+      case commandType.transactionEnd:
+      case commandType.branchEnd: {
+        const ended =
+          inner === commandType.branchEnd
+            ? this.branches.end(sequence, position, input)
+            : this.#messages.endTransaction(sequence, position, input);
         accepted = ended !== null;
         parts = ended ?? parts;
         break;
       }
-      case commandType.branchEnd:
-        accepted = this.branches.end(sequence, position, input);
-        break;
       case commandType.temporary:
         this.#state.temporaryQueues.applyCommand(sequence, input);
         break;

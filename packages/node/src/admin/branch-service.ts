@@ -1,5 +1,5 @@
 import type { XaBranchView } from '@lockstep/api';
-import { isDecidedByOperator, isUndecided, withoutRoute } from '@lockstep/core';
+import { isCommitted, isDecidedByOperator, isUndecided, withoutRoute } from '@lockstep/core';
 import type { BranchView, Replica } from '@lockstep/core';
 import { withoutTemporarySecrets } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
@@ -67,10 +67,9 @@ export class BranchService {
     const applied = await work.proposeAndWait((queueAdmin) => queueAdmin.decideBranch(branch.position, action));
     if (typeof applied !== 'number') return applied.why === 'unknown' ? notConfirmed : applied;
     const status = broker.replica.branches.statusOf(branch);
-    const isCommitted = status === 'committed' || status === 'committedByOperator';
-    if (action === 'forget' || isCommitted === (action === 'commit')) return { done: true };
+    if (action === 'forget' || isCommitted(status) === (action === 'commit')) return { done: true };
     const who = isDecidedByOperator(status) ? 'an operator' : 'its manager';
-    const reason = `XA branch ${id} has already been ${isCommitted ? 'committed' : 'rolled back'} by ${who}`;
+    const reason = `XA branch ${id} has already been ${isCommitted(status) ? 'committed' : 'rolled back'} by ${who}`;
     return { done: false, why: 'refused', reason };
   }
 }

@@ -29,7 +29,7 @@ export function branchAlarms({ isMaster, replica, time }: Broker): readonly Alar
       about: null,
       reason: `${nameBranches(old)} prepared up to ${formatDuration(time.now() - old[0]!.preparedMs)} ago, and no transaction manager has decided since; the messages of such a branch wait`,
       remedy:
-        'start the transaction manager, with its log and its recovery; if that log is lost, decide the branches with `lockstep xa`',
+        'start the transaction manager, with its log and its recovery; if its recovery logs in as another user than the branch, add a group of that user to the setting `xaRecovery.groups`; if the log is lost, decide the branches with `lockstep xa`',
     });
   return alarms;
 }

@@ -88,9 +88,10 @@ export class BrokerNode implements RunningNode {
       settings: () => this.appliedSettings,
       voterDisks: () => this.#services?.voterDisks ?? null,
       onTopicDrop: this.#topicDrops.count,
+      onNodeStart: () => this.#clients.openWire.handleNodeStart(),
     };
     this.#broker = createNodeBroker(options, ports);
-    this.appliedSettings = new AppliedSettings(options, this.#broker, run);
+    this.appliedSettings = new AppliedSettings(options, this.#broker, run, () => this.#log?.level ?? 0);
     this.#runner = new BrokerRunner({
       node,
       run,
@@ -118,6 +119,8 @@ export class BrokerNode implements RunningNode {
     this.#clients = new ClientServer(options, {
       hostLimits: this.#hostLimits,
       runner: this.#runner,
+      run,
+      runs: () => this.#broker.replica.runs,
       turns,
       sessionIds,
       otherListeners: () => this.#listenersOfOtherMembers(),

@@ -31,6 +31,7 @@ export interface NodeBrokerPorts {
   readonly voterDisks: () => VoterDisks | null;
   readonly spool: SpoolPort;
   readonly onTopicDrop: TopicDropListener;
+  readonly onNodeStart: () => void;
   readonly settings: () => AppliedSettings;
 }
 
@@ -72,6 +73,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     duplicateAgeMs: duplicates?.ageMs ?? defaultBrokerOptions.duplicateAgeMs,
     hashedIdBytesMax: (duplicates?.idsMax ?? null) === null ? limits.hashedIdBytesMax : 0,
     monotonicMs: () => clock.monotonicMs(),
+    onNodeStart: ports.onNodeStart,
     featureLevel: () => openedLog()?.level ?? 1,
     checksInvariants: options.checksInvariants ?? false,
     rangeMessages: options.rangeMessages ?? defaultBrokerOptions.rangeMessages,

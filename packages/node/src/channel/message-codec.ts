@@ -1,5 +1,6 @@
 import {
   branchActions,
+  concernsPart,
   decodeAttributes,
   emptyReasons,
   encodeAttributes,
@@ -110,12 +111,28 @@ const groups = list<SettlementGroup>({
   },
 });
 
-const branchOrder = struct<BranchOrder>({ action: oneOf(branchActions), host: text, login: text, xid: text });
+type BranchPart = Pick<BranchOrder, 'part' | 'cause'>;
+
+const branchHead = struct<Omit<BranchOrder, keyof BranchPart>>({
+  action: oneOf(branchActions),
+  host: text,
+  login: text,
+  xid: text,
+});
+const branchPart = struct<BranchPart>({ part: text, cause: text });
 
 /** This field can end a `commit`. */
 const branch: FrameField<BranchOrder | undefined> = {
-  write: (out, order) => order && branchOrder.write(out, order),
-  read: (frame) => (frame.isComplete ? undefined : branchOrder.read(frame)),
+  write(out, order) {
+    if (order === undefined) return;
+    branchHead.write(out, order);
+    if (concernsPart(order)) branchPart.write(out, order);
+  },
+  read(frame) {
+    if (frame.isComplete) return undefined;
+    const head = branchHead.read(frame);
+    return { ...head, ...(concernsPart(head) ? branchPart.read(frame) : { part: '', cause: '' }) };
+  },
 };
 
 /** 0 for no refusal, else the number of its code plus one, and the text. */

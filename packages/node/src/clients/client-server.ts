@@ -16,6 +16,7 @@ import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris, speaksStomp } from './failover-uri.ts';
 import { JmsReconnects } from './jms-reconnects.ts';
 import { OpenWireClients } from './openwire-clients.ts';
+import type { OpenWireParts } from './openwire-clients.ts';
 import { ProtocolDetector } from './protocol-detector.ts';
 import { listenerProtocols } from '../assembly/node-options.ts';
 import { unfitFor } from '../status/node-status.ts';
@@ -58,7 +59,7 @@ const transportBytes: Readonly<Record<ListenerKind, number>> = {
   openwires: 65_536,
 };
 
-export interface ClientServerParts {
+export interface ClientServerParts extends Pick<OpenWireParts, 'run' | 'runs'> {
   readonly runner: BrokerRunner;
   readonly turns: InputScheduler;
   readonly hostLimits: HostLimits;
@@ -82,13 +83,13 @@ export class ClientServer {
   /** Clients whose frames are held back. */
   readonly producers: BlockedProducers;
   readonly jmsReconnects: JmsReconnects;
+  readonly openWire: OpenWireClients;
   readonly #options: BrokerNodeOptions;
   readonly #parts: ClientServerParts;
   readonly #listeners: ClientListeners;
   readonly #heartBeatTimers: GroupedTimers;
   readonly #secrets: Random;
   readonly #restrictedUsers: RestrictedUsers;
-  readonly #openWire: OpenWireClients;
   readonly #detector: ProtocolDetector;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
   /** The failover URIs of this turn, in which many clients may connect. */
@@ -125,8 +126,10 @@ export class ClientServer {
     this.#heartBeatTimers = new GroupedTimers(clock);
     this.#restrictedUsers = new RestrictedUsers(clock, log);
     this.jmsReconnects = new JmsReconnects({ runner: parts.runner, requests: parts.requests, log });
-    this.#openWire = new OpenWireClients(options, {
+    this.openWire = new OpenWireClients(options, {
       reconnects: this.jmsReconnects,
+      run: parts.run,
+      runs: parts.runs,
       takesClients: () => this.#takesClients && !this.#isClosed,
       budget: this.budget,
       heartBeatTimers: this.#heartBeatTimers,
@@ -330,7 +333,7 @@ export class ClientServer {
       return void this.#startSession(connection, onClosed, listener, access);
     const start = (translated: Connection, onEnded: () => void, guarded: AccessControl): StompConnection =>
       this.#startSession(translated, onEnded, listener, guarded);
-    this.#openWire.serve(connection, onClosed, start, access);
+    this.openWire.serve(connection, onClosed, start, access);
   }
 
   #startSession(
@@ -352,7 +355,7 @@ export class ClientServer {
       usesTls: listenerProtocols[kind].hasTls,
       translatedFrom: isStomp ? undefined : listenerProtocols[kind].protocol,
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(group) },
-      limits: isStomp ? limits : this.#openWire.limits,
+      limits: isStomp ? limits : this.openWire.limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
       statistics,
@@ -367,7 +370,7 @@ export class ClientServer {
       log,
       ...(access === undefined ? {} : { access }),
       onLink,
-      onFirstInput: this.#openWire.reportAtStompPort,
+      onFirstInput: this.openWire.reportAtStompPort,
       onClosed: () => {
         this.#open.delete(served);
         this.#onClosed?.(served);

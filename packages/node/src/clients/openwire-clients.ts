@@ -11,11 +11,15 @@ import type { JmsReconnects } from './jms-reconnects.ts';
 import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { BoundListener } from '../assembly/running-node.ts';
 
-interface OpenWireParts extends Pick<OpenWireOptions, 'budget' | 'heartBeatTimers'> {
+export interface OpenWireParts extends Pick<OpenWireOptions, 'budget' | 'heartBeatTimers'> {
   readonly listeners: () => readonly BoundListener[];
   readonly reconnects: JmsReconnects;
   /** False: the node has begun to close its clients' connections. */
   readonly takesClients: () => boolean;
+  /** Identifies this process. */
+  readonly run: string;
+  /** See `Replica.runs`. */
+  readonly runs: () => string;
 }
 
 /** Starts a STOMP session on a connection. `onClosed` is called when the session has given the connection up. */
@@ -29,6 +33,7 @@ export class OpenWireClients {
   readonly limits: StompLimits;
   readonly #options: BrokerNodeOptions;
   readonly #parts: OpenWireParts;
+  readonly #open = new Set<OpenWireConnection>();
   #connections = 0;
 
   constructor(options: BrokerNodeOptions, parts: OpenWireParts) {
@@ -46,22 +51,35 @@ export class OpenWireClients {
       const { promise: closed, resolve: noteClosed } = Promise.withResolvers<void>();
       const onSessionClosed = (): void => {
         noteClosed();
-        if (!connection.awaitsSession) return onClosed();
+        if (!connection.awaitsSession) {
+          this.#open.delete(connection);
+          return onClosed();
+        }
         startNext();
         if (!takesClients()) connection.destroy();
       };
       served = start(connection, onSessionClosed, reconnects.guard(access, { connection, closed }));
     };
+    this.#open.add(connection);
     startNext();
+  }
+
+  /** A node of the broker has started, which changes the id that the connections of a user share. */
+  handleNodeStart(): void {
+    for (const connection of this.#open) connection.updateResourceId();
   }
 
   /** Returns a connection that speaks STOMP. `serving`: the `StompConnection` that has it at present. */
   #translate(connection: Connection, serving: () => StompConnection): OpenWireConnection {
-    const { broker, node, version, limits, clock, log } = this.#options;
-    const { budget, heartBeatTimers } = this.#parts;
+    const { broker, version, limits, clock, log } = this.#options;
+    const { budget, heartBeatTimers, run, runs } = this.#parts;
     return new OpenWireConnection(connection, {
       ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
-      resourceId: `${broker}:${node}:${++this.#connections}`,
+      resourceId: `${broker}:${run}:${++this.#connections}`,
+      sharedResourceId: () => {
+        const { recordsParts, owner } = serving().branches;
+        return recordsParts ? JSON.stringify([broker, runs(), owner.host, owner.login]) : null;
+      },
       adviceFor: (protocol) =>
         protocol === 'tls' ? 'it has no TLS, which needs a listener `openwires`' : this.#adviceFor(protocol),
     });

@@ -1,4 +1,5 @@
 import type { MasterWait } from '@lockstep/api';
+import { branchPartsLevel } from '@lockstep/core';
 import type {
   AdvisoryEvent,
   Broker,
@@ -243,6 +244,10 @@ export class BrokerRunner implements BrokerPort {
 
   get branches(): BrokerPort['branches'] {
     return this.#broker.replica.branches;
+  }
+
+  get recordsBranchParts(): boolean {
+    return this.#options.log().level >= branchPartsLevel;
   }
 
   needsLiteralName(destination: string): boolean {

@@ -11,6 +11,7 @@ export interface RunnerLog
     Pick<
       ReplicatedLog,
       | 'leading'
+      | 'level'
       | 'isMember'
       | 'isSilent'
       | 'notifyCommits'

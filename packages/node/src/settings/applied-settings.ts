@@ -1,8 +1,8 @@
-import { storedFormats, Replica } from '@lockstep/core';
+import { branchPartsLevel, storedFormats, Replica } from '@lockstep/core';
 import type { Broker, SettingsRevision } from '@lockstep/core';
 import { decodeText, DiskError } from '@lockstep/kernel';
 import type { Disk, Logger, NodeId, Timer } from '@lockstep/kernel';
-import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log';
+import { parseCheckedJson, readFile, supportedLevels, writeCheckedJson } from '@lockstep/raft-log';
 import type { ReplicatedLog, ReplicatedLogStatus } from '@lockstep/raft-log';
 
 import type { ProposedSettings } from '../admin/effect-types.ts';
@@ -81,6 +81,7 @@ export class AppliedSettings {
   readonly #options: Pick<BrokerNodeOptions, 'node' | 'clock' | 'disk' | 'log' | 'cluster'>;
   readonly #broker: Pick<Broker, 'replica' | 'master' | 'mastershipNumber'>;
   readonly #run: string;
+  readonly #level: () => number;
   #follower: SettingsFollower | null = null;
   #current = noSettings;
   #stored: SettingsRevision | null = null;
@@ -94,12 +95,14 @@ export class AppliedSettings {
   #retryTimer: Timer | null = null;
   #isClosed = false;
 
-  /** `run` identifies this process. */
+  /** `run` identifies this process, and `level` returns the feature level in use. */
   constructor(
     options: BrokerNodeOptions,
     broker: Pick<Broker, 'replica' | 'master' | 'mastershipNumber'>,
     run: string,
+    level: () => number,
   ) {
+    this.#level = level;
     this.#options = options;
     this.#broker = broker;
     this.#run = run;
@@ -177,7 +180,8 @@ export class AppliedSettings {
 
   /** Null: nothing follows the settings. */
   check(document: string): SettingsCheck | null {
-    return this.#follower?.check(document) ?? null;
+    const check = this.#follower?.check(document) ?? null;
+    return check && { ...check, problems: [...check.problems, ...findKeysAboveLevel(document, this.#level())] };
   }
 
   /** Null: nothing follows the settings, or they are not valid here. */
@@ -254,4 +258,14 @@ export class AppliedSettings {
       }
     });
   }
+}
+
+/** A member of the last release that is down must not return to settings that it cannot read. */
+function findKeysAboveLevel(document: string, level: number): readonly string[] {
+  // A node that sees a level at which no broker serves has not caught up with the log, and cannot judge.
+  if (level < supportedLevels.min || level >= branchPartsLevel) return [];
+  if (!Object.hasOwn(JSON.parse(document) as object, 'xaRecovery')) return [];
+  return [
+    `\`xaRecovery\` needs feature level ${branchPartsLevel}, and level ${level} is in use: upgrade and start all members first`,
+  ];
 }

@@ -100,6 +100,12 @@ export class OpenWireConnection implements Connection {
     return this.#handlers === noSession && this.#outputState !== 'ended';
   }
 
+  /** See `OpenWireTranslator.updateResourceId`. */
+  updateResourceId(): void {
+    this.#translator.updateResourceId();
+    this.#workAtTurnEnd();
+  }
+
   start(handlers: SessionHandlers): void {
     this.#handlers = handlers;
     if (this.#isStarted) return this.#beginNextSession();

@@ -17,10 +17,16 @@ export interface OpenWireOptions {
   /** The id of the logical broker. */
   readonly broker: string;
   /**
-   * Differs from that of every other open connection. The client takes it for the id of a resource manager, so that a
-   * transaction manager never joins one XA branch over two connections, which could be at two nodes.
+   * The client takes the broker's id for that of a resource manager, and compares it in `isSameRM`. This one differs
+   * from that of every other connection, also at other brokers.
+   *
+   * Atomikos only enlists a resource that has the same id as its connection for recovery. So the connections of one
+   * user share an id from their login on. Other managers would join such connections, and gain nothing by that, while a
+   * client with `failover:` keeps each joined part in its memory for good. So their first branch ends the sharing.
    */
   readonly resourceId: string;
+  /** The id that the connections of the user that has logged in share; null: the feature level is too low for joins. */
+  readonly sharedResourceId: () => string | null;
   /** The version of the program. */
   readonly version: string;
   readonly limits: StompLimits;

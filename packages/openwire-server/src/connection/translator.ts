@@ -107,6 +107,9 @@ export class OpenWireTranslator {
   #timer: Timer;
   #keepAlives: HeartBeats | null = null;
   #refusals = 0;
+  /** The id that the client has got last: see `OpenWireOptions.resourceId`. */
+  #resourceId = '';
+  #sharesResourceId = true;
 
   constructor(options: OpenWireOptions, events: TranslatorEvents) {
     this.#options = options;
@@ -187,6 +190,12 @@ export class OpenWireTranslator {
     if (this.#phase.name !== 'greeting') this.client.send({ kind: 'KeepAliveInfo' });
   }
 
+  /** Tells the client if `OpenWireOptions.sharedResourceId` has changed. */
+  updateResourceId(): void {
+    const { resourceId, sharedResourceId } = this.#options;
+    if (this.isLoggedIn) this.#announce((this.#sharesResourceId ? sharedResourceId() : null) ?? resourceId);
+  }
+
   /** A new STOMP session has begun after `onLoggedOut`. */
   renew(): void {
     const phase = this.#phase;
@@ -210,17 +219,13 @@ export class OpenWireTranslator {
   /** @throws MalformedData */
   #greet(command: AnyStructure): void {
     if (command.kind !== 'WireFormatInfo') throw new MalformedData(`the first frame is a ${command.kind}`);
-    const { broker, resourceId, version, heartBeatTimers } = this.#options;
+    const { resourceId, version, heartBeatTimers } = this.#options;
     const offer = readClientOffer(command);
     this.#timer.cancel();
     this.client.jmsPackage = offer.jmsPackage;
     this.client.send(brokerOffer(version));
     if (offer.version < oldestWireVersion) return this.#refuseClient(unsupportedJmsFeature('version'));
-    this.client.send({
-      kind: 'BrokerInfo',
-      brokerId: { kind: 'BrokerId', value: `ID:${resourceId}` },
-      brokerName: broker,
-    });
+    this.#announce(resourceId);
     this.#offer = offer;
     this.#enter({ name: 'greeted' });
     if (offer.expectsEveryMs === 0) return;
@@ -231,6 +236,13 @@ export class OpenWireTranslator {
       this.#events.onWork();
     };
     this.#keepAlives = new HeartBeats({ sendMs, receiveMs: 0 }, heartBeatTimers, { sendHeartBeat, onSilent() {} });
+  }
+
+  #announce(resourceId: string): void {
+    if (resourceId === this.#resourceId) return;
+    this.#resourceId = resourceId;
+    const brokerId = { kind: 'BrokerId', value: `ID:${resourceId}` } as const;
+    this.client.send({ kind: 'BrokerInfo', brokerId, brokerName: this.#options.broker });
   }
 
   /** @throws MalformedData */
@@ -265,6 +277,10 @@ export class OpenWireTranslator {
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
       ownChosenNameOf: (fullName: string) => serving().ownChosenNameOf(fullName),
       branches: () => serving().branches,
+      useOwnResourceId: () => {
+        this.#sharesResourceId = false;
+        this.updateResourceId();
+      },
       onWork,
       hasRoomFor: (bytes: number) => hasRoomIn(budget, bytes),
       refuse: (command: CommandHead, refusal: JmsRefusal) => this.#refuseCommand(command, refusal),
@@ -272,6 +288,7 @@ export class OpenWireTranslator {
       interrupt: (cause: JmsRefusal) => this.#interrupt(cause),
     };
     this.#enter({ name: 'open', commands: new JmsCommands(context), isFaultTolerant });
+    this.updateResourceId();
     client.answer(login);
     onWork();
   }

@@ -1,3 +1,4 @@
+import { branchHeaders, branchSubscription } from '@lockstep/stomp-server';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { JmsRefusal, unsupportedJmsFeature } from '../jms-refusal.ts';
@@ -113,7 +114,10 @@ export class JmsCommands {
   deliver(frame: Frame): void {
     const subscription = frame.header('subscription')!;
     if (subscription === listSubscription) return this.temporaries.handleListed(frame);
+    const branches = this.transactions.usedBranches;
+    if (subscription === branchSubscription) return branches?.joined.handleChange(frame.header(branchHeaders.xid)!);
     if (this.#management.deliver(frame, subscription)) return;
+    branches?.open.noteDelivery();
     const replyTo = frame.header('reply-to');
     if (replyTo !== undefined) this.temporaries.allowReply(replyTo);
     this.consumers.deliver(frame, subscription);

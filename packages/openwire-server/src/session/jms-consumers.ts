@@ -62,6 +62,11 @@ export class JmsConsumers {
     return [...this.#bySubscription.values()];
   }
 
+  /** Whether the application can receive a message without a further delivery. */
+  get holdsDeliveries(): boolean {
+    return this.#bySubscription.values().some(({ held }) => held.last?.isCommitting === false);
+  }
+
   get isEmpty(): boolean {
     return this.#byKey.size === 0;
   }

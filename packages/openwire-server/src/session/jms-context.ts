@@ -28,6 +28,8 @@ export interface JmsContext {
   ownChosenNameOf(fullName: string): string | null;
   /** The XA branches of the connection's user. */
   branches(): OwnedBranches;
+  /** From now on, `isSameRM` is false for this connection and any other: see `OpenWireOptions.resourceId`. */
+  useOwnResourceId(): void;
   /** Commands or frames have been written outside a call of the translator, as by a timer. */
   onWork(): void;
   /** Whether the node's budget for input has this many bytes left. */

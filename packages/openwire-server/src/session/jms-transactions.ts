@@ -16,12 +16,12 @@ import type { StaleCopies } from './stale-copies.ts';
  * session ends, and the client gets no answer.
  */
 export class JmsTransactions {
+  /** Null until the client uses XA. Only this class sets it. */
+  usedBranches: XaBranches | null = null;
   readonly #context: JmsContext;
   readonly #consumers: JmsConsumers;
   readonly #staleCopies: StaleCopies;
   readonly #open = new Map<number, OpenTransaction>();
-  /** Null until the client uses XA. */
-  #branches: XaBranches | null = null;
   #lastName = 0;
 
   constructor(context: JmsContext, consumers: JmsConsumers, staleCopies: StaleCopies) {
@@ -31,7 +31,9 @@ export class JmsTransactions {
   }
 
   get branches(): XaBranches {
-    return (this.#branches ??= new XaBranches(this.#context, this.#consumers, this.#staleCopies, () => this.#create()));
+    return (this.usedBranches ??= new XaBranches(this.#context, this.#consumers, this.#staleCopies, () =>
+      this.#create(),
+    ));
   }
 
   handle(command: Structure<'TransactionInfo'>): void {
@@ -79,12 +81,12 @@ export class JmsTransactions {
 
   /** The connection ends. */
   close(): void {
-    this.#branches?.close();
+    this.usedBranches?.open.close();
   }
 
   #find(id: AnyStructure): OpenTransaction | JmsRefusal {
     const isLocal = id.kind === 'LocalTransactionId';
-    const transaction = isLocal ? this.#open.get(id.value) : this.branches.find(id);
+    const transaction = isLocal ? this.#open.get(id.value) : this.branches.findForWork(id);
     if (transaction !== undefined) return transaction;
     return new JmsRefusal('invalid-frame', `The ${isLocal ? `transaction ${id.value}` : 'XA branch'} is not open.`);
   }

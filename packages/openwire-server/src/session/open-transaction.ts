@@ -14,6 +14,8 @@ export const takenBack: JmsRefusal = new JmsRefusal(
   'The broker has taken back messages that this connection had, as after a fail-over or an ackTimeout. The transaction that acknowledges them had no effect. Connect again.',
 );
 
+const noStep: StompHeaders = [];
+
 /** A local transaction or an XA branch, and the STOMP transaction that carries it. */
 export class OpenTransaction {
   /** The deliveries that it acknowledges. Their ACKs are written with the COMMIT, so a rollback need not undo them. */
@@ -28,6 +30,8 @@ export class OpenTransaction {
   readonly #name: string;
   /** BEGIN has been written. That happens with the first SEND, or with the COMMIT. */
   #hasBegun = false;
+  /** COMMIT has been written. */
+  #hasEnded = false;
 
   /** `name`: its name in STOMP, which no other transaction of the connection gets. */
   constructor(context: JmsContext, name: string) {
@@ -66,14 +70,14 @@ export class OpenTransaction {
   }
 
   abort(): void {
-    if (this.#hasBegun) this.#context.stomp.write('ABORT', [['transaction', this.#name]], () => {});
+    if (this.#hasBegun && !this.#hasEnded) this.#context.stomp.write('ABORT', [['transaction', this.#name]], () => {});
     this.#hasBegun = false;
   }
 
-  /** Commits in one step. A refusal is one of the class `rolled-back`, or `takenBack`. */
-  commit(onAnswer: OnAnswer): void {
-    if (this.isEmpty) return onAnswer(null);
-    this.#writeCommit([], true, (refusal) => {
+  /** Commits in one step. A refusal is one of the class `rolled-back`, or `takenBack`. `step`: the headers of a branch. */
+  commit(onAnswer: OnAnswer, step: StompHeaders = noStep): void {
+    if (this.isEmpty && step.length === 0) return onAnswer(null);
+    this.#writeCommit(step, true, (refusal) => {
       if (refusal === null) this.settle('all');
       onAnswer(refusal);
     });
@@ -109,6 +113,7 @@ export class OpenTransaction {
       delivery.isCommitting = true;
       if (includesCopies || !consumer.getsCopies) consumer.writeSettlement('ACK', delivery, [transaction]);
     }
+    this.#hasEnded = true;
     this.#context.stomp.write('COMMIT', [transaction, ...more], (refusal) => {
       if (refusal === null) return onAnswer(null);
       this.release();

@@ -27,6 +27,8 @@ export interface RestorationOptions {
  */
 export class Restoration {
   readonly isReconnect: boolean;
+  /** The number of sessions that the client has replayed. Only this class sets it. */
+  sessions = 0;
   readonly #options: RestorationOptions;
   readonly #timers = new Set<Timer>();
   #isReplaying: boolean;
@@ -49,7 +51,9 @@ export class Restoration {
 
   /** Must be called before each command is handled. */
   observe(command: AnyStructure): void {
-    if (this.#isReplaying && !mayBeReplayed(command)) this.#isReplaying = false;
+    if (!this.#isReplaying) return;
+    if (command.kind === 'SessionInfo') this.sessions++;
+    this.#isReplaying = mayBeReplayed(command);
   }
 
   /**

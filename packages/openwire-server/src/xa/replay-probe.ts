@@ -22,36 +22,52 @@ export class ReplayProbe {
   /** The ENDs without an answer. Each session that has joined the branch sends one. */
   #withheld: CommandHead[] = [];
   #timer: Timer | null = null;
+  #isFinished = false;
 
   constructor(context: JmsContext, onReplayed: () => void) {
     this.#context = context;
     this.#onReplayed = onReplayed;
   }
 
-  withhold({ commandId, responseRequired }: CommandHead): void {
+  /** `whenKnown` calls its argument when the END may be answered. */
+  withhold({ commandId, responseRequired }: CommandHead, whenKnown: (answer: () => void) => void): void {
+    this.#isFinished = false;
     if (this.#withheld.push({ commandId, responseRequired }) > 1) return;
-    const { clock } = this.#context;
-    this.cancel();
-    this.#timer = clock.setTimer(probeMs, () => {
-      this.#answer();
-      this.#timer = clock.setTimer(probeMs, () => {
-        this.#onReplayed();
-        this.#context.onWork();
-      });
-      this.#context.onWork();
-    });
+    this.#after(() =>
+      whenKnown(() => {
+        if (this.#withheld.length === 0) return;
+        this.#answer();
+        this.#after(this.#onReplayed);
+      }),
+    );
   }
 
   /** The command that follows END has arrived. */
   finish(): void {
     this.cancel();
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     if (this.#withheld.length === 0) return this.#context.restoration.end();
     this.#answer();
     this.#onReplayed();
   }
 
+  /** The verdict is no longer needed. */
+  giveUp(): void {
+    this.cancel();
+    this.#answer();
+  }
+
   cancel(): void {
     this.#timer?.cancel();
+  }
+
+  #after(work: () => void): void {
+    this.cancel();
+    this.#timer = this.#context.clock.setTimer(probeMs, () => {
+      work();
+      this.#context.onWork();
+    });
   }
 
   #answer(): void {

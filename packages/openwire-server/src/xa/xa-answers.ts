@@ -1,5 +1,6 @@
 // What a transaction manager is told. An answer follows from the branch's status, so a repeated request gets the same.
 import type { BranchStatus } from '@lockstep/core';
+import type { BranchParts } from '@lockstep/stomp-server';
 
 import { JmsRefusal } from '../jms-refusal.ts';
 import { xidPartBytesMax } from './xids.ts';
@@ -36,6 +37,35 @@ export const unknownBranch: XaRefusal = new XaRefusal(
   'XAER_NOTA',
   'This user has no unfinished XA branch with this id.',
 );
+export const ofOtherUser: XaRefusal = new XaRefusal(
+  'XAER_RMFAIL',
+  'Another user has prepared the XA branch. To let this user finish it, add one of its groups to the setting `xaRecovery.groups`.',
+);
+
+export const replayed: JmsRefusal = rollbackFor('The XA branch was open during a fail-over. Repeat it.');
+export const notEnded: JmsRefusal = rollbackFor(
+  'Another connection works in the XA branch, and has not ended that work. The manager must call `end` for each resource first.',
+);
+export const joinedLate: JmsRefusal = rollbackFor(
+  'Another connection has joined the XA branch during its commit. Repeat the transaction.',
+);
+export const overlapsFailed: JmsRefusal = rollbackFor(
+  'The consumer has messages of an earlier XA branch that has failed over another connection. Repeat the transaction.',
+);
+export const outcomeUnknown: JmsRefusal = new JmsRefusal(
+  'outcome-unknown',
+  'This node has skipped the outcome of an XA branch.',
+);
+const endedElsewhere = rollbackFor('The XA branch has been finished over another connection.');
+
+function rollbackFor(text: string): JmsRefusal {
+  return new JmsRefusal('rolled-back', text);
+}
+
+/** Returns why a branch goes on without this connection's part, or not at all. */
+export function causeOfLoss({ failure }: BranchParts): JmsRefusal {
+  return failure === undefined ? endedElsewhere : rollbackFor(failure);
+}
 
 const committedByOperator = new XaRefusal('XA_HEURCOM', 'An operator has committed the XA branch.');
 const rolledBackByOperator = new XaRefusal('XA_HEURRB', 'An operator has rolled the XA branch back.');
@@ -58,14 +88,20 @@ export function asXaFailure({ message }: JmsRefusal): XaRefusal {
 
 /** Whether a repeated PREPARE gets the vote `ok`. */
 export function wasPrepared(status: BranchStatus): boolean {
-  return status !== 'unknown' && status !== 'abandoned' && status !== 'rolledBack';
+  return status !== 'unknown' && status !== 'abandoned' && status !== 'rolledBack' && status !== 'joining';
 }
 
 export type XaDecision = 'commit' | 'rollBack' | 'forget';
 
 /** By the status after the decision. Null is success; a status that is missing means that the branch is unknown. */
 const answers: Readonly<Record<XaDecision, Partial<Record<BranchStatus, XaRefusal | null>>>> = {
-  commit: { committed: null, rolledBack: rolledBackBefore, committedByOperator, rolledBackByOperator },
+  commit: {
+    joining: notPrepared,
+    committed: null,
+    rolledBack: rolledBackBefore,
+    committedByOperator,
+    rolledBackByOperator,
+  },
   rollBack: { rolledBack: null, abandoned: null, revived, committedByOperator, rolledBackByOperator },
   forget: { committed: null, rolledBack: null, prepared: undecided, revived: undecided },
 };

@@ -1,4 +1,5 @@
 import { isUndecided } from '@lockstep/core';
+import type { BranchStatus } from '@lockstep/core';
 import { RecentMap } from '@lockstep/kernel';
 
 import { transactionOperations as operations } from '../codec/layouts.ts';
@@ -8,17 +9,24 @@ import type { HeldDelivery } from '../session/held-deliveries.ts';
 import type { JmsConsumer } from '../session/jms-consumer.ts';
 import type { JmsConsumers } from '../session/jms-consumers.ts';
 import type { JmsContext } from '../session/jms-context.ts';
-import { acksMayBeLost, takenBack } from '../session/open-transaction.ts';
+import { takenBack } from '../session/open-transaction.ts';
 import type { OpenTransaction } from '../session/open-transaction.ts';
 import type { StaleCopies } from '../session/stale-copies.ts';
+import { JoinedParts } from './joined-parts.ts';
+import type { Completion } from './joined-parts.ts';
+import { OpenBranches } from './open-branches.ts';
+import type { OpenBranch } from './open-branches.ts';
 import { headersOfStep, PreparedBranches } from './prepared-branches.ts';
-import { ReplayProbe } from './replay-probe.ts';
 import {
   answerTo,
   asXaFailure,
   asXaRollback,
+  causeOfLoss,
   invalidXid,
+  joinedLate,
   notPrepared,
+  ofOtherUser,
+  replayed,
   unknownBranch,
   unknownOperation,
   wasPrepared,
@@ -26,43 +34,23 @@ import {
   xidInUse,
 } from './xa-answers.ts';
 import type { XaDecision } from './xa-answers.ts';
-import { toWireXid, toXidText } from './xids.ts';
-import { SilentConsumers } from './silent-consumers.ts';
-
-/** A branch that is not prepared. It ends with its connection. */
-interface OpenBranch {
-  readonly xid: string;
-  readonly transaction: OpenTransaction;
-  /** The consumers whose deliveries it acknowledges. They stay open for it, even if the client closes them. */
-  readonly consumers: Set<JmsConsumer>;
-  /** Its last command was an END. */
-  hasEnded: boolean;
-  /** Null: it has not ended during a replay. */
-  probe: ReplayProbe | null;
-}
+import { isOfAtomikos, toWireXid, toXidText } from './xids.ts';
 
 /** More than the sessions that work on a connection at one time. */
 const recentMax = 1024;
 
-const replayed = new JmsRefusal('rolled-back', 'The XA branch was open during a fail-over. Repeat it.');
-
 /**
- * The XA transactions of a connection (ADR 0073). Until it is prepared, a branch is an ordinary transaction of this
- * connection. Start, join and resume are all a BEGIN, and suspend is an END, so neither changes an open branch.
+ * Answers the requests of a connection's transaction managers (ADR 0073).
  *
  * After a reconnect the client replays its unfinished branches without their acknowledgements. Such a branch is never
  * prepared or committed here. Its PREPARE only asks what has become of the original.
  */
 export class XaBranches {
+  readonly open: OpenBranches;
+  readonly joined: JoinedParts;
   readonly #context: JmsContext;
-  readonly #consumers: JmsConsumers;
   readonly #staleCopies: StaleCopies;
-  readonly #createTransaction: () => OpenTransaction;
-  readonly #open = new Map<string, OpenBranch>();
   readonly #prepared: PreparedBranches;
-  readonly #silent: SilentConsumers;
-  /** The branch that has acknowledged each delivery last. */
-  readonly #xids = new WeakMap<HeldDelivery, string>();
   /** The numbers of the deliveries of earlier connections that branches have acknowledged. */
   readonly #earlierDeliveries = new RecentMap<number, true>(recentMax);
   /** The branches whose PREPARE has failed. Some managers still roll them back. */
@@ -75,17 +63,17 @@ export class XaBranches {
     createTransaction: () => OpenTransaction,
   ) {
     this.#context = context;
-    this.#consumers = consumers;
     this.#staleCopies = staleCopies;
-    this.#createTransaction = createTransaction;
     this.#prepared = new PreparedBranches(context);
-    this.#silent = new SilentConsumers(context, consumers, () =>
-      [...this.#open.values()].some(({ hasEnded, transaction }) => hasEnded && transaction.acknowledged.size === 0),
-    );
+    this.open = new OpenBranches(context, consumers, this.#prepared, createTransaction);
+    this.joined = new JoinedParts(context, this.open, this.#prepared, staleCopies);
   }
 
-  find(id: AnyStructure): OpenTransaction | undefined {
-    return this.#open.get(toXidText(id) ?? '')?.transaction;
+  /** Returns the transaction to which a message, an acknowledgement or a failure is about to be added. */
+  findForWork(id: AnyStructure): OpenTransaction | undefined {
+    const branch = this.open.get(toXidText(id) ?? '');
+    if (branch !== undefined) this.open.noteWork(branch);
+    return branch?.transaction;
   }
 
   handle({ commandId, responseRequired, operation, transactionId }: Structure<'TransactionInfo'>): void {
@@ -93,15 +81,17 @@ export class XaBranches {
     if (operation === operations.recover) return this.#recover(command);
     const xid = toXidText(transactionId);
     if (xid === null) return this.#context.refuse(command, invalidXid);
+    const branch = this.open.get(xid);
     switch (operation) {
       case operations.begin:
-        return this.#begin(command, xid);
+        if (!isOfAtomikos(xid)) this.#context.useOwnResourceId();
+        return this.#begin(xid) === null ? undefined : this.#context.client.answer(command);
       case operations.end:
-        return this.#end(command, xid);
+        return branch === undefined ? this.#context.client.answer(command) : this.open.end(command, branch);
       case operations.prepare:
-        return this.#prepare(command, xid);
+        return this.#complete(command, xid, 'prepare');
       case operations.commit:
-        return this.#commitInOnePhase(command, xid);
+        return this.#complete(command, xid, 'commit');
       case operations.commitPrepared:
         return this.#commitPrepared(command, xid);
       case operations.rollback:
@@ -113,26 +103,8 @@ export class XaBranches {
     }
   }
 
-  /**
-   * The client acknowledges all that a consumer has received since its last finished branch. So the range may begin
-   * with deliveries of other branches, which stay theirs. It ends with one that this branch has received.
-   */
   acknowledge(ack: Structure<'MessageAck'>, consumer: JmsConsumer, range: readonly HeldDelivery[]): void {
-    const branch = this.#open.get(toXidText(ack.transactionId)!)!;
-    const own: HeldDelivery[] = [];
-    this.#silent.noteAck(consumer);
-    for (const delivery of range) {
-      const xid = this.#xids.get(delivery) ?? branch.xid;
-      const isOfOther =
-        delivery.isCommitting || (xid !== branch.xid && this.#open.get(xid)?.transaction.acknowledged.has(delivery));
-      if (this.#prepared.isStale(delivery, xid) || (delivery.isCommitting && delivery === range.at(-1)))
-        branch.transaction.failure ??= takenBack;
-      else if (isOfOther !== true || delivery === range.at(-1)) own.push(delivery);
-    }
-    for (const delivery of own) this.#xids.set(delivery, branch.xid);
-    branch.transaction.acknowledge(consumer, own);
-    if (!branch.consumers.has(consumer)) consumer.retain();
-    branch.consumers.add(consumer);
+    this.open.acknowledge(this.open.get(toXidText(ack.transactionId)!)!, consumer, range);
   }
 
   /**
@@ -146,114 +118,112 @@ export class XaBranches {
     return replayed;
   }
 
-  /** Ends the open branches. */
-  close(): void {
-    this.#silent.cancel();
-    for (const branch of this.#open.values()) {
-      branch.probe?.cancel();
-      this.#releaseConsumers(branch);
-    }
-    this.#open.clear();
+  #begin(xid: string): OpenBranch | null {
+    const branch = this.open.begin(xid);
+    if (branch !== null) return branch;
+    // The client would not learn of a refusal, and could resume the branch without its first part.
+    const text = `A connection may have ${this.#context.limits.transactions} open XA branches (limits.transactions).`;
+    this.#context.end(new JmsRefusal('limit-reached', text));
+    return null;
   }
 
-  #begin(command: CommandHead, xid: string): void {
-    const { client, limits } = this.#context;
-    const known = this.#open.get(xid);
-    if (known !== undefined) {
-      known.hasEnded = false;
-      return client.answer(command);
-    }
-    if (this.#open.size >= limits.transactions && !this.#dropReplayed()) {
-      // The client would not learn of a refusal, and could resume the branch without its first part.
-      const text = `A connection may have ${limits.transactions} open XA branches (limits.transactions).`;
-      return this.#context.end(new JmsRefusal('limit-reached', text));
-    }
-    this.#open.set(xid, {
-      xid,
-      transaction: this.#createTransaction(),
-      consumers: new Set(),
-      hasEnded: false,
-      probe: null,
-    });
-    client.answer(command);
-  }
-
-  /** A client also replays branches that nobody will finish. False: no open branch is a replayed one. */
-  #dropReplayed(): boolean {
-    const branch = [...this.#open.values()].find(({ probe }) => probe !== null);
-    if (branch === undefined) return false;
-    branch.probe!.cancel();
-    this.#open.delete(branch.xid);
-    this.#abort(branch);
-    return true;
-  }
-
-  /** END never fails, because the client would then not deliver the branch's messages again. */
-  #end(command: CommandHead, xid: string): void {
-    const branch = this.#open.get(xid);
-    if (branch !== undefined) branch.hasEnded = true;
-    if (branch === undefined || !this.#context.restoration.isReplaying) return this.#context.client.answer(command);
-    branch.probe ??= new ReplayProbe(this.#context, () => {
-      branch.transaction.failure = replayed;
-      this.#abort(branch);
-    });
-    branch.probe.withhold(command);
-  }
-
-  /** Removes an open branch for its PREPARE, commit or rollback. */
-  #take(xid: string): OpenBranch | undefined {
-    const branch = this.#open.get(xid);
+  /**
+   * Handles PREPARE, or a commit in one phase. A part can enlist at any node until the manager asks, so this node
+   * catches up before it finds a branch empty, or commits it alone. For a PREPARE with work, the log decides.
+   */
+  #complete(command: CommandHead, xid: string, completion: Completion): void {
+    const branch = this.open.get(xid);
+    const { recordsParts } = this.#context.branches();
     branch?.probe?.finish();
-    this.#open.delete(xid);
-    return branch;
-  }
-
-  #abort(branch: OpenBranch): void {
-    branch.transaction.abort();
-    this.#releaseConsumers(branch);
-  }
-
-  #releaseConsumers({ consumers }: OpenBranch): void {
-    for (const consumer of consumers) consumer.release();
-    consumers.clear();
-  }
-
-  /** A branch that was open at a reconnect may have lost acknowledgements, also if it has ended afterwards. */
-  #findObstacle({ transaction }: OpenBranch): JmsRefusal | null {
-    const obstacle = transaction.findObstacle();
-    if (obstacle !== null || transaction.acknowledged.size > 0) return obstacle;
-    // This call also begins to watch a silent consumer, which may never get a further message and so a further branch.
-    const silence = this.#silent.findObstacle(transaction.sendingSession);
-    return transaction.mayBeReplayed && !this.#consumers.isEmpty ? acksMayBeLost : silence;
-  }
-
-  #prepare(command: CommandHead, xid: string): void {
-    const branch = this.#take(xid);
-    if (branch === undefined) return this.#repeatVote(command, xid, null);
-    const { transaction } = branch;
-    const onFailed = (cause: JmsRefusal): void => {
-      this.#releaseConsumers(branch);
-      if (transaction.mayBeReplayed && transaction.acknowledged.size === 0)
-        return this.#repeatVote(command, xid, cause);
-      if (isUndecided(this.#context.branches().statusOf(xid))) return this.#context.refuse(command, xidInUse);
-      this.#failed.set(xid, true);
-      this.#reportRollback(command, cause);
+    const proceed = (): void => {
+      if (this.open.get(xid) !== branch) this.#complete(command, xid, completion);
+      else if (branch === undefined) this.#completeWithoutPart(command, xid, completion);
+      else if (this.#needsCollection(branch, completion)) this.#collect(command, branch, completion);
+      else this.#completeAlone(command, branch, completion);
     };
-    const obstacle = this.#findObstacle(branch);
-    if (obstacle !== null) {
-      transaction.abort();
-      return onFailed(obstacle);
-    }
-    if (transaction.isEmpty) {
-      this.#releaseConsumers(branch);
-      return this.#vote(command, xaVotes.readOnly);
-    }
-    transaction.prepare(headersOfStep(transaction.mayBeReplayed ? 'prepareOnce' : 'prepare', xid), (refusal) => {
-      if (refusal !== null) return onFailed(refusal);
-      this.#prepared.add(xid, transaction);
-      this.#releaseConsumers(branch);
-      this.#vote(command, xaVotes.ok);
+    const catchUp = (): void =>
+      this.#prepared.request('catchUp', '', (result) =>
+        result instanceof JmsRefusal ? this.#context.client.answer(command, asXaFailure(result)) : proceed(),
+      );
+    if (!recordsParts) return proceed();
+    if (branch === undefined) return catchUp();
+    const { isEmpty, failure } = branch.transaction;
+    const next = failure !== null || (completion === 'prepare' && !isEmpty) ? proceed : catchUp;
+    if (branch.enlistment === 'none' && (isEmpty || failure !== null)) next();
+    else this.open.enlist(branch, next);
+  }
+
+  #needsCollection({ xid, transaction, enlistment }: OpenBranch, completion: Completion): boolean {
+    const { goal, hasOwn, hasOthers, failure } = this.#context.branches().partsOf(xid);
+    if (transaction.failure !== null) return false;
+    if (failure !== undefined || (hasOthers && (hasOwn || goal === 'work'))) return true;
+    return completion === 'prepare' && enlistment === 'logged' && !transaction.isEmpty;
+  }
+
+  /** A manager may ask over any connection. Otherwise the request is a repetition. */
+  #completeWithoutPart(command: CommandHead, xid: string, completion: Completion): void {
+    const { goal, failure } = this.#context.branches().partsOf(xid);
+    if (goal !== 'work' && failure === undefined)
+      return completion === 'prepare' ? this.#repeatVote(command, xid, null) : this.#decide(command, xid, 'commit');
+    const branch = this.#begin(xid);
+    if (branch !== null) this.#collect(command, branch, completion);
+  }
+
+  #collect(command: CommandHead, branch: OpenBranch, completion: Completion): void {
+    this.joined.collect(branch, completion, (refusal) => {
+      if (refusal !== null) return this.#fail(command, branch, completion, refusal);
+      this.#drop(branch);
+      if (completion === 'prepare') this.#vote(command, xaVotes.ok);
+      // The log has committed the branch. The answer waits until its messages are in their queues.
+      else this.#decide(command, branch.xid, 'commit');
     });
+  }
+
+  #completeAlone(command: CommandHead, branch: OpenBranch, completion: Completion): void {
+    const { xid, transaction } = branch;
+    const { isEmpty } = transaction;
+    this.open.remove(branch);
+    const obstacle = this.open.findObstacle(branch);
+    if (obstacle !== null) return this.#fail(command, branch, completion, obstacle);
+    const onAnswer = (refusal: JmsRefusal | null): void => {
+      if (refusal !== null) return this.#fail(command, branch, completion, this.#explain(branch, refusal));
+      if (completion === 'prepare' && !isEmpty) this.#prepared.add(xid, transaction);
+      this.open.release(branch);
+      if (completion === 'commit') this.#context.client.answer(command);
+      else this.#vote(command, isEmpty ? xaVotes.readOnly : xaVotes.ok);
+    };
+    if (completion === 'commit' || isEmpty)
+      transaction.commit(onAnswer, branch.enlistment === 'none' ? [] : headersOfStep('commitAlone', xid));
+    // Below the feature level at which parts enlist.
+    else transaction.prepare(headersOfStep(transaction.mayBeReplayed ? 'prepareOnce' : 'prepare', xid), onAnswer);
+  }
+
+  /** The log refuses a commit in the same way if a message is gone, and if the part is not the branch's only one. */
+  #explain({ xid, enlistment }: OpenBranch, refusal: JmsRefusal): JmsRefusal {
+    const parts = this.#context.branches().partsOf(xid);
+    if (refusal !== takenBack || enlistment === 'none') return refusal;
+    if (!parts.hasOwn) return causeOfLoss(parts);
+    return parts.hasOthers ? joinedLate : refusal;
+  }
+
+  #fail(command: CommandHead, branch: OpenBranch, completion: Completion, cause: JmsRefusal): void {
+    const { xid, transaction } = branch;
+    this.#drop(branch);
+    if (completion === 'prepare' && transaction.mayBeReplayed && transaction.acknowledged.size === 0)
+      return this.#repeatVote(command, xid, cause);
+    if (completion === 'prepare' && isUndecided(this.#context.branches().statusOf(xid)))
+      return this.#context.refuse(command, xidInUse);
+    this.#failed.set(xid, true);
+    this.joined.rollBack(xid, () => {
+      if (cause === takenBack) this.#staleCopies.endConnection(command, asXaRollback(cause));
+      else this.#context.refuse(command, asXaRollback(cause));
+    });
+  }
+
+  /** Ends a part, unless it is prepared. */
+  #drop(branch: OpenBranch): void {
+    this.open.remove(branch);
+    this.open.abort(branch);
   }
 
   /**
@@ -261,11 +231,13 @@ export class XaBranches {
    * so the question goes through the log too. `cause`: why it votes for rollback otherwise; null: it has not begun here.
    */
   #repeatVote(command: CommandHead, xid: string, cause: JmsRefusal | null): void {
+    const { client } = this.#context;
     this.#prepared.request('abandon', xid, (status) => {
-      if (status instanceof JmsRefusal) return this.#context.client.answer(command, asXaFailure(status));
+      if (status instanceof JmsRefusal) return client.answer(command, asXaFailure(status));
       if (wasPrepared(status)) return this.#vote(command, xaVotes.ok);
+      if (this.#findOtherOwner(xid, status) !== undefined) return client.answer(command, ofOtherUser);
       if (cause !== null) this.#failed.set(xid, true);
-      this.#context.client.answer(command, cause === null ? unknownBranch : asXaRollback(cause));
+      this.joined.rollBack(xid, () => client.answer(command, cause === null ? unknownBranch : asXaRollback(cause)));
     });
   }
 
@@ -273,52 +245,44 @@ export class XaBranches {
     if (responseRequired) this.#context.client.send({ kind: 'IntegerResponse', correlationId, result });
   }
 
-  #reportRollback(command: CommandHead, cause: JmsRefusal): void {
-    if (cause === takenBack) this.#staleCopies.endConnection(command, asXaRollback(cause));
-    else this.#context.refuse(command, asXaRollback(cause));
-  }
-
-  #commitInOnePhase(command: CommandHead, xid: string): void {
-    const branch = this.#take(xid);
-    if (branch === undefined) return this.#decide(command, xid, 'commit');
-    const onAnswer = (refusal: JmsRefusal | null): void => {
-      this.#releaseConsumers(branch);
-      if (refusal === null) this.#context.client.answer(command);
-      else this.#reportRollback(command, refusal);
-    };
-    const obstacle = this.#findObstacle(branch);
-    if (obstacle === null) return branch.transaction.commit(onAnswer);
-    branch.transaction.abort();
-    onAnswer(obstacle);
-  }
-
   #commitPrepared(command: CommandHead, xid: string): void {
-    const isOpen = this.#open.get(xid)?.transaction.mayBeReplayed === false;
-    if (isOpen) return this.#context.refuse(command, notPrepared);
-    this.#dropOpen(xid);
+    const branch = this.open.get(xid);
+    const isJoined = branch?.transaction.isEmpty === true && isUndecided(this.#context.branches().statusOf(xid));
+    if (branch?.transaction.mayBeReplayed === false && !isJoined) return this.#context.refuse(command, notPrepared);
+    branch?.probe?.finish();
+    if (branch !== undefined) this.#drop(branch);
     this.#decide(command, xid, 'commit');
   }
 
   #rollBack(command: CommandHead, xid: string): void {
-    const branch = this.#dropOpen(xid);
-    const isUnprepared = branch !== undefined || this.#failed.has(xid);
-    if (isUnprepared && !isUndecided(this.#context.branches().statusOf(xid))) this.#context.client.answer(command);
-    else this.#decide(command, xid, 'rollBack');
-  }
-
-  #dropOpen(xid: string): OpenBranch | undefined {
-    const branch = this.#take(xid);
-    if (branch !== undefined) this.#abort(branch);
-    return branch;
+    const branch = this.open.get(xid);
+    if (branch === undefined && !this.#failed.has(xid)) return this.#decide(command, xid, 'rollBack');
+    const rollBack = (): void =>
+      this.joined.rollBack(xid, () => {
+        if (isUndecided(this.#context.branches().statusOf(xid))) this.#decide(command, xid, 'rollBack');
+        else this.#context.client.answer(command);
+      });
+    branch?.probe?.finish();
+    if (branch !== undefined) this.#drop(branch);
+    if (branch === undefined || branch.enlistment === 'none') rollBack();
+    else this.open.enlist(branch, rollBack);
   }
 
   #decide(command: CommandHead, xid: string, decision: XaDecision): void {
+    const { client } = this.#context;
+    const answer = (status: BranchStatus | JmsRefusal): void =>
+      client.answer(command, status instanceof JmsRefusal ? asXaFailure(status) : answerTo(decision, status));
     this.#prepared.request(decision, xid, (status) => {
-      this.#context.client.answer(
-        command,
-        status instanceof JmsRefusal ? asXaFailure(status) : answerTo(decision, status),
-      );
+      const owner = status instanceof JmsRefusal ? undefined : this.#findOtherOwner(xid, status);
+      if (owner === undefined) this.joined.whenHandedBack(xid, () => answer(status));
+      else if (this.#context.branches().recoversOthers) this.#prepared.requestForOther(decision, xid, owner, answer);
+      else this.#context.refuse(command, ofOtherUser);
     });
+  }
+
+  /** `status`: that of the user's own branch with this id. */
+  #findOtherOwner(xid: string, status: BranchStatus): string | undefined {
+    return status === 'unknown' || status === 'abandoned' ? this.#context.branches().findOtherOwner(xid) : undefined;
   }
 
   #recover(command: CommandHead): void {

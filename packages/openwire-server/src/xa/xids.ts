@@ -21,3 +21,10 @@ export function toWireXid(text: string): Structure<'XaTransactionId'> {
     branchQualifier: Buffer.from(branchQualifier, 'hex'),
   };
 }
+
+/** The format of Atomikos's ids: `ATOM` in ASCII. */
+const atomikosFormat = 0x41_54_4f_4d;
+
+export function isOfAtomikos(text: string): boolean {
+  return text.startsWith(`${atomikosFormat}:`);
+}

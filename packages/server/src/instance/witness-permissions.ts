@@ -2,7 +2,7 @@ import type { SettingsDocument } from '@lockstep/config';
 import type { RunningNode, SettingsFollower } from '@lockstep/node';
 
 /** The keys of the broker's settings that decide what a user may do. A witness keeps the users of its file. */
-const permissionKeys = new Set(['permissions', 'restricted', 'virtualHosts', 'hosts']);
+const permissionKeys = new Set(['permissions', 'restricted', 'xaRecovery', 'virtualHosts', 'hosts']);
 
 /**
  * Returns the function with which a witness puts the permissions of the master's latest revision in force. It resolves

@@ -257,6 +257,8 @@ export class Session {
         return;
       case 'caughtUp':
         return this.#handleCaughtUp();
+      case 'branchChanged':
+        return this.#life.isOpen ? this.transacting.branches.reportChange(effect.xid) : undefined;
       case 'temporaryChanged':
         return this.#life.isOpen ? this.subscribing.temporaryList?.write(effect) : undefined;
       case 'closeSession':

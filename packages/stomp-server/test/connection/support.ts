@@ -1,4 +1,4 @@
-import { BlockedProducers, defaultPolicy } from '@lockstep/core';
+import { BlockedProducers, defaultPolicy, Replica } from '@lockstep/core';
 import { encodeText, InputBudget, InputScheduler, silentLogger } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 import { defaultFlowOptions } from '../../src/connection/stomp-connection-options.ts';
@@ -48,7 +48,8 @@ export class ScriptedBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
-  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
+  readonly branches: Replica['branches'] = new Replica().branches;
+  readonly recordsBranchParts = false;
   readonly isAtMaster = false;
   readonly separateDurablesOf = (): readonly string[] => [];
   readonly findTemporary = (): undefined => undefined;

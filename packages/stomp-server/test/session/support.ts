@@ -2,7 +2,7 @@ import { encodeText, ExchangeNames, InputBudget } from '@lockstep/kernel';
 import { encodeFrame, FrameParser, FrameWriter, StompError } from '../../src/codec/index.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { Session } from '../../src/session/session.ts';
-import { defaultPolicy, fullAccess, noAttributes } from '@lockstep/core';
+import { defaultPolicy, fullAccess, noAttributes, Replica } from '@lockstep/core';
 import type {
   Access,
   ConnectCredentials,
@@ -140,7 +140,8 @@ export class SessionBench {
   releaseCopies = (): boolean => false;
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;
-  readonly branches = { statusOf: (): 'unknown' => 'unknown', listUnfinished: (): never[] => [] };
+  readonly branches: Replica['branches'] = new Replica().branches;
+  readonly recordsBranchParts = false;
   isAtMaster = false;
   separateDurablesOf = (): readonly string[] => [];
   findTemporary = (): undefined => undefined;

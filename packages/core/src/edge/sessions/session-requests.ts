@@ -1,5 +1,6 @@
 import { defaultHost } from '@lockstep/kernel';
 
+import { isPreparing } from '../../model/branches.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../../model/refusals.ts';
 import type { Refusal, Request } from '../../model/requests.ts';
@@ -219,11 +220,13 @@ export class SessionRequests {
     const held = refusal === null ? this.#subscriptions.settleInTransaction(session, settlements) : null;
     if (held === null) return this.refuse(session, token, refusal ?? notUnacknowledged(), effects);
     if (branch === undefined) return this.#carryOut(session, token, sends, held, effects);
-    // The master publishes the topic messages of a branch, from the log.
-    const { toLog } = splitSends(sends, this.#parts, true);
+    // The master publishes the topic messages of a prepared branch, from the log.
+    const { toLog, toTopics } = splitSends(sends, this.#parts, isPreparing(branch));
+    const published = isPreparing(branch) ? [] : toTopics;
     session.addLogged(token);
+    this.#noteUnlogged(session, published);
     const { order, groups } = this.#parts.branches.toLogged(session, branch, held);
-    this.#sequence.commit(session, toLog, groups, [], order);
+    this.#sequence.commit(session, toLog, groups, published, order);
   }
 
   /** Carries out the messages and settlements of a COMMIT or a composite SEND. Those for the log take effect together. */

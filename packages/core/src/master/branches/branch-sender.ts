@@ -1,7 +1,6 @@
 import { isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
-import { isUndecided } from '../../model/branches.ts';
 import type { BranchName, BranchSend, BranchView } from '../../model/branches.ts';
 import { writeBranchSend } from '../../model/commands/branches.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
@@ -42,7 +41,7 @@ export class BranchSender {
   /** Begins or continues a manager's commit. False: messages of the branch are left, so the answer must wait. */
   commit(name: BranchName): boolean {
     const branch = this.#context.state.branches.find(name);
-    return branch === undefined || this.#proposeAll(branch);
+    return branch === undefined || branch.status === 'joining' || this.#proposeAll(branch);
   }
 
   /** `ReplicatedState.onRareChange` reports such a branch. */
@@ -123,8 +122,7 @@ export class BranchSender {
  * nothing else gets, moves or removes the message. A new master must mark those of its predecessors.
  */
 export function markHeldMessages({ state, dispatcher }: Pick<MasterContext, 'state' | 'dispatcher'>): void {
-  for (const { status, held } of state.branches.open.values()) {
-    if (!isUndecided(status)) continue;
+  for (const { held } of state.branches.open.values()) {
     for (const { queue, positions } of held) for (const position of positions) dispatcher.markSettling(queue, position);
   }
 }

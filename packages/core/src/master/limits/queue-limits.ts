@@ -72,7 +72,8 @@ export class QueueLimits {
     if (policy.rejectsTopics || !policy.countUnacknowledged)
       return this.#excess(queue, { messages: 1, bytes: size }) !== null;
     const found = this.#state.queues.get(queue);
-    return found !== undefined && (found.list.length >= policy.maxMessages || found.bytes >= policy.maxBytes);
+    const { messages, bytes } = this.#state.branches.amountFor(queue) ?? nothing;
+    return (found?.list.length ?? 0) + messages >= policy.maxMessages || (found?.bytes ?? 0) + bytes >= policy.maxBytes;
   }
 
   /** Returns the limit of the queue that the added messages would exceed. */

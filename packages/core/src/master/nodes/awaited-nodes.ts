@@ -54,10 +54,12 @@ export class AwaitedNodes {
     this.ownFrom = state.applied + 1;
     this.mayLackAcknowledgements = !options.syncsEveryWrite && state.sequences.get(options.node)?.run !== options.run;
     this.#range = state.messages.dispatchRange;
+    const withParts = state.branches.parts.listEpochs();
     for (const { node, epoch, registrations, owners } of state.sequences.values()) {
       const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
       // `owners` are the node's clients that have temporary queues.
-      if (registrations.size + owners.size > 0 || mayHaveDemand) this.#byEpoch.set(epoch, { node, registrations });
+      if (registrations.size + owners.size > 0 || withParts.has(epoch) || mayHaveDemand)
+        this.#byEpoch.set(epoch, { node, registrations });
     }
   }
 

@@ -23,7 +23,7 @@ import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged, tooManyBranches } from '../../model/refusals.ts';
 import type { SettlementWriter } from '../queues/settlement-writer.ts';
 import type { CostAdmission } from '../limits/admission.ts';
-import { branchesPerOwnerMax, isPreparing } from '../../model/branches.ts';
+import { branchesPerOwnerMax, isEnlisting, isPreparing } from '../../model/branches.ts';
 import type { BranchOrder } from '../../model/branches.ts';
 import { writeBranchOrder } from '../../model/commands/branches.ts';
 
@@ -131,7 +131,7 @@ export class SequenceProposals {
     attachedNode: AttachedNode,
     { number, session, lastCompleted, commands: all, groups: named, branch, sender }: Commit,
   ): ProposalAcceptance {
-    const handsBack = branch?.action === 'handBack';
+    const handsBack = branch?.action === 'handBack' || branch?.action === 'handBackPart';
     if (handsBack) this.#expectHandBack(attachedNode, branch, named);
     const groups = handsBack ? [] : named;
     // Each SEND of the transaction has a number, and its end has the next one.
@@ -163,7 +163,7 @@ export class SequenceProposals {
     writeSequencedHead(this.#scratch, attachedNode.epoch, last, branch === undefined ? transactionEnd : branchEnd);
     if (branch !== undefined) writeBranchOrder(this.#scratch, { ...branch, sender, timeMs: this.#dispatcher.now() });
     this.#scratch.number(all.length);
-    for (const group of groups) {
+    for (const group of branch?.action === 'handBackPart' ? named : groups) {
       this.#writer.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
     }
     return this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
@@ -175,9 +175,10 @@ export class SequenceProposals {
    */
   #expectHandBack(attachedNode: AttachedNode, branch: BranchOrder, groups: readonly SettlementGroup[]): void {
     const status = this.#state.branches.statusOf(branch);
-    if (status === 'rolledBack') return;
+    const hasPart = this.#state.branches.partsOf(branch)?.sessions.has(branch.part) === true;
+    if (status === 'rolledBack' && !hasPart) return;
     // An operator has decided the branch, so the consumers will not hold what their node has reported for them.
-    if (status !== 'prepared') return void this.#acceptRepeat(attachedNode, groups);
+    if (status !== 'prepared' && !hasPart) return void this.#acceptRepeat(attachedNode, groups);
     for (const group of groups) {
       const consumer = consumerOf(attachedNode, group);
       if (consumer === null || consumer.isGone) continue;
@@ -283,7 +284,9 @@ export class SequenceProposals {
     branch: BranchOrder | undefined,
   ): Refusal | null {
     const prepares = branch !== undefined && isPreparing(branch);
-    if (prepares && this.#state.branches.countOf(branch) >= branchesPerOwnerMax) return tooManyBranches();
+    const { branches } = this.#state;
+    const counted = prepares ? branches : branch !== undefined && isEnlisting(branch) ? branches.parts : null;
+    if (counted !== null && counted.countOf(branch!) >= branchesPerOwnerMax) return tooManyBranches();
     if (commands.length === 0) return null;
     const cost = this.#limits.costOf(commands);
     if ('code' in cost) return cost;

@@ -1,7 +1,7 @@
 // The commands of two-phase commit (ADR 0073).
 import { assert, ByteReader } from '@lockstep/kernel';
 
-import { branchActions } from '../branches.ts';
+import { branchActions, concernsPart } from '../branches.ts';
 import type { BranchAction, BranchOrder, OperatorAction } from '../branches.ts';
 import type { Message } from '../effects.ts';
 import type { ByteWriter } from './byte-writer.ts';
@@ -19,12 +19,15 @@ export function writeBranchOrder(out: ByteWriter, order: LoggedBranchOrder): voi
   out.byte(branchActions.indexOf(order.action));
   out.number(order.timeMs);
   for (const text of [order.host, order.login, order.xid, order.sender]) out.text(text);
+  if (concernsPart(order)) for (const text of [order.part, order.cause]) out.text(text);
 }
 
 export function readBranchOrder(input: ByteReader): LoggedBranchOrder {
   const action = readBranchAction(input);
   const timeMs = input.number();
-  return { action, timeMs, host: input.text(), login: input.text(), xid: input.text(), sender: input.text() };
+  const [host, login, xid, sender] = [input.text(), input.text(), input.text(), input.text()];
+  const [part, cause] = concernsPart({ action }) ? [input.text(), input.text()] : ['', ''];
+  return { action, timeMs, host, login, xid, sender, part, cause };
 }
 
 export function readBranchAction(input: ByteReader): BranchAction {

@@ -1,6 +1,13 @@
 import { isTopic, RecentMap } from '@lockstep/kernel';
 
-import { branchKeyOf, isDecidedByOperator, isPending, isUndecided, ownerKeyOf } from '../../model/branches.ts';
+import {
+  branchKeyOf,
+  isCommitted,
+  isDecidedByOperator,
+  isPending,
+  isUndecided,
+  ownerKeyOf,
+} from '../../model/branches.ts';
 import type {
   BranchName,
   BranchOwner,
@@ -9,18 +16,23 @@ import type {
   BranchStatus,
   BranchView,
   BranchMessages,
+  PartListView,
 } from '../../model/branches.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { addAmount, subtractAmount } from '../../model/destinations/queue-amounts.ts';
 import type { MessageAmount, QueueAmounts } from '../../model/destinations/queue-amounts.ts';
+import { readRouteTopic, selectRoutedQueues } from '../../model/destinations/topic-route.ts';
+import type { Declarations } from '../declarations/declarations.ts';
 import type { MessageStore } from '../messages/message-store.ts';
 import type { HoldingBranch } from '../../model/status.ts';
+import { PartLists } from './part-lists.ts';
 
 /** The state remembers this many outcomes. All replicas must agree on the number. */
 const outcomesMax = 20_000;
 
 export interface Branch extends BranchView {
   status: BranchStatus;
+  sender: string;
   mayHaveSent: boolean;
   readonly sends: Map<number, BranchSend>;
   held: readonly BranchMessages[];
@@ -38,15 +50,25 @@ export class Branches implements BranchReader {
   readonly outcomes: Map<string, BranchStatus> = new RecentMap(outcomesMax);
   /** The committed branches that still have messages to send. */
   readonly sending: Set<Branch> = new Set();
+  readonly parts: PartLists;
+  /** Called with the `branchKeyOf` of a branch whose status or parts have changed. Not part of the replicated state. */
+  onChanged: ((key: string) => void) | null = null;
   readonly #messages: MessageStore;
+  readonly #declarations: Declarations;
   readonly #byPosition = new Map<number, Branch>();
   readonly #byKey = new Map<string, Branch>();
+  /** By `xidKeyOf`. Several users can have the same id. */
+  readonly #byXid = new Map<string, Set<Branch>>();
   readonly #countsByOwner = new Map<string, number>();
-  /** The branches' messages for each queue that they name. */
+  /** The branches' messages for each queue that they will enter. */
   readonly #amounts: QueueAmounts = new Map();
+  /** The queues in whose `#amounts` each message counts. Those of a topic can change before the message is sent. */
+  readonly #countedIn = new WeakMap<BranchSend, readonly string[]>();
 
-  constructor(messages: MessageStore) {
+  constructor(messages: MessageStore, declarations: Declarations) {
+    this.parts = new PartLists(messages.costs);
     this.#messages = messages;
+    this.#declarations = declarations;
   }
 
   /** The open branches by position, oldest first. */
@@ -64,10 +86,22 @@ export class Branches implements BranchReader {
   }
 
   listUnfinished(owner?: BranchOwner): readonly BranchView[] {
-    return [...this.#byPosition.values()].filter(({ host, login, status }) => {
-      const isOwn = owner === undefined || (owner.host === host && owner.login === login);
-      return isOwn && (isUndecided(status) || isDecidedByOperator(status));
+    return [...this.#byPosition.values()].filter((branch) => {
+      const isOwn = owner === undefined || (owner.host === branch.host && owner.login === branch.login);
+      return isOwn && isUnfinished(branch);
     });
+  }
+
+  findUnfinished(host: string, xid: string): BranchView | undefined {
+    return this.#byXid.get(xidKeyOf({ host, xid }))?.values().find(isUnfinished);
+  }
+
+  partsOf(name: BranchName): PartListView | undefined {
+    return this.parts.find(name);
+  }
+
+  failureOf(name: BranchName): string | undefined {
+    return this.parts.failures.get(branchKeyOf(name));
   }
 
   listPending(): readonly BranchView[] {
@@ -97,12 +131,33 @@ export class Branches implements BranchReader {
     this.outcomes.delete(key);
     this.#byKey.set(key, branch);
     this.#byPosition.set(branch.position, branch);
+    this.#byXid.getOrInsert(xidKeyOf(branch), new Set()).add(branch);
     this.#count(branch, 1);
-    if (!isUndecided(branch.status) && branch.sends.size > 0) this.sending.add(branch);
-    for (const { destination, size } of branch.sends.values()) {
-      this.#messages.costs.addBranchSend(branch.host, 1, size);
-      for (const queue of namedQueuesOf(destination)) addAmount(this.#amounts, queue, 1, size);
+    if (isCommitted(branch.status) && branch.sends.size > 0) this.sending.add(branch);
+    this.#countSends(branch, branch.sends.values());
+  }
+
+  /** Adds the messages of a further part. Their records must be retained. */
+  addSends(branch: Branch, sends: readonly BranchSend[]): void {
+    for (const send of sends) branch.sends.set(send.position, send);
+    this.#countSends(branch, sends);
+  }
+
+  #countSends({ host }: Branch, sends: Iterable<BranchSend>): void {
+    const queuesByDestination = new Map<string, readonly string[]>();
+    for (const send of sends) {
+      const queues = queuesByDestination.get(send.destination) ?? this.#queuesOf(send.destination);
+      queuesByDestination.set(send.destination, queues);
+      this.#countedIn.set(send, queues);
+      this.#messages.costs.addBranchSend(host, 1, send.size);
+      for (const queue of queues) addAmount(this.#amounts, queue, 1, send.size);
     }
+  }
+
+  #queuesOf(destination: string): readonly string[] {
+    if (!isTopic(destination)) return splitComposite(destination);
+    const bound = Array.from(this.#declarations.matching(readRouteTopic(destination)), ({ queue }) => queue);
+    return selectRoutedQueues(destination, [...new Set(bound)]);
   }
 
   /** Removes a message from the branch, and releases its record. False: the branch does not have it. */
@@ -112,15 +167,18 @@ export class Branches implements BranchReader {
     branch.sends.delete(position);
     if (branch.sends.size === 0) this.sending.delete(branch);
     this.#messages.costs.addBranchSend(branch.host, -1, send.size);
-    for (const queue of namedQueuesOf(send.destination)) subtractAmount(this.#amounts, queue, send.size);
+    for (const queue of this.#countedIn.get(send)!) subtractAmount(this.#amounts, queue, send.size);
     this.#messages.release(send.position);
     return true;
   }
 
   /** Replaces the branch with its outcome, if nothing is left to do for it. */
   closeIfFinished(branch: Branch): void {
-    const { status, sends } = branch;
-    if (isUndecided(status) || isDecidedByOperator(status) || sends.size > 0) return;
+    const { status } = branch;
+    if (status === 'joining' || isDecidedByOperator(status) || isPending(branch)) return;
+    const namesakes = this.#byXid.get(xidKeyOf(branch))!;
+    namesakes.delete(branch);
+    if (namesakes.size === 0) this.#byXid.delete(xidKeyOf(branch));
     this.#byKey.delete(branchKeyOf(branch));
     this.#byPosition.delete(branch.position);
     this.#count(branch, -1);
@@ -135,6 +193,10 @@ export class Branches implements BranchReader {
   }
 }
 
-function namedQueuesOf(destination: string): readonly string[] {
-  return isTopic(destination) ? [] : splitComposite(destination);
+function isUnfinished({ status }: BranchView): boolean {
+  return isUndecided(status) || isDecidedByOperator(status);
+}
+
+function xidKeyOf({ host, xid }: Pick<BranchName, 'host' | 'xid'>): string {
+  return JSON.stringify([host, xid]);
 }

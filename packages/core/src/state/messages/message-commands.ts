@@ -163,8 +163,9 @@ export class MessageCommands {
     sequence: ProposalSequenceState | null,
     position: LogPosition,
     input: ByteReader,
+    isAllowed: boolean = true,
   ): readonly TransactionPart[] | null {
-    const parts = this.takeParts(sequence, position, input);
+    const parts = this.takeParts(sequence, position, input, isAllowed);
     if (parts === null) return null;
     readSettlements(input, this.#names, this.#settler);
     return parts.map((part) => {

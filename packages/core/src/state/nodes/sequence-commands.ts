@@ -4,6 +4,7 @@ import type { DestinationNames } from '../../model/commands/destination-names.ts
 import { refusalCodeOf } from '../../model/refusals.ts';
 import { removeCompletedRefusals, noteRefused } from '../../protocol/refused-sessions.ts';
 import type { SequenceListener } from '../../protocol/sequence-listener.ts';
+import type { BranchCommands } from '../branches/branch-commands.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
 import { ProposalSequenceState } from './proposal-sequence-state.ts';
@@ -15,8 +16,10 @@ export class SequenceCommands {
   readonly #names: DestinationNames;
   readonly #sequences: ProposalSequences;
   readonly #lost: LostEntries;
+  readonly #branches: BranchCommands;
 
-  constructor(state: ReplicatedState, names: DestinationNames, lost: LostEntries) {
+  constructor(state: ReplicatedState, names: DestinationNames, lost: LostEntries, branches: BranchCommands) {
+    this.#branches = branches;
     this.#state = state;
     this.#sequences = state.proposalSequences;
     this.#names = names;
@@ -157,6 +160,7 @@ export class SequenceCommands {
   #releaseMarks(sequence: ProposalSequenceState, position: number, listener: SequenceListener | null): void {
     sequence.registrations = new Set();
     sequence.leaseExpiredAt = position;
+    this.#branches.loseParts(sequence.epoch);
     listener?.leaseExpired(sequence.epoch);
   }
 

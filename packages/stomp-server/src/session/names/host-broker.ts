@@ -22,6 +22,7 @@ export type SessionBroker = Pick<
   | 'findTemporary'
   | 'isAtMaster'
   | 'branches'
+  | 'recordsBranchParts'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -52,6 +53,10 @@ export class HostBroker implements SessionBroker {
 
   get branches(): BrokerPort['branches'] {
     return this.#broker.branches;
+  }
+
+  get recordsBranchParts(): boolean {
+    return this.#broker.recordsBranchParts;
   }
 
   readonly toCanonical = (plain: string): string => {

@@ -1,5 +1,5 @@
-import { isUndecided } from '@lockstep/core';
-import type { BranchAction, BranchOrder, BranchOwner, BranchStatus } from '@lockstep/core';
+import { isUndecided, nextToPrepare } from '@lockstep/core';
+import type { BranchAction, BranchName, BranchOrder, BranchOwner, BranchStatus, PartGoal } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
 import { FrameError } from '../frame-error.ts';
@@ -7,19 +7,50 @@ import type { SessionContext } from '../session-context.ts';
 
 /**
  * The headers with which the translation of OpenWire turns a COMMIT into a step of two-phase commit. They mean nothing
- * on other connections.
+ * on other connections. `login` names another user whose branch is meant, and `cause` is that of `leave`.
  */
-export const branchHeaders = { step: 'lockstep-branch', xid: 'lockstep-xid' } as const;
+export const branchHeaders = {
+  step: 'lockstep-branch',
+  xid: 'lockstep-xid',
+  login: 'lockstep-branch-login',
+  cause: 'lockstep-cause',
+} as const;
 
-/** `catchUp`: the RECEIPT says that `OwnedBranches` knows all branches whose preparation has been confirmed. */
-export type BranchStep = Exclude<BranchAction, 'handBack'> | 'catchUp';
+/** The `subscription` of a MESSAGE which says that a branch with work of the session has changed. It needs no ACK. */
+export const branchSubscription = 'branches';
+
+/** `catchUp`: the RECEIPT says that `OwnedBranches` knows all steps that have been confirmed. */
+export type BranchStep = Exclude<BranchAction, 'handBack' | 'handBackPart'> | 'catchUp';
+
+/** The parts of a branch, as one session sees them. */
+export interface BranchParts {
+  /** Null: no session has a part. */
+  readonly goal: PartGoal | null;
+  readonly hasOwn: boolean;
+  readonly hasOthers: boolean;
+  /** The session's part is the first that is not prepared. */
+  readonly isNext: boolean;
+  /** See `BranchReader.failureOf`. */
+  readonly failure: string | undefined;
+}
 
 /** The branches of a session's user, as far as its node has applied them. */
 export interface OwnedBranches {
-  statusOf(xid: string): BranchStatus;
-  /** See `BranchReader.listUnfinished`. */
+  readonly owner: BranchOwner;
+  /** See `BrokerPort.recordsBranchParts`. */
+  readonly recordsParts: boolean;
+  /** Whether the user may list and decide the branches of the other users of its virtual host. */
+  readonly recoversOthers: boolean;
+  /** `login`: see `findOtherOwner`; absent: the user's own. */
+  statusOf(xid: string, login?: string): BranchStatus;
+  partsOf(xid: string): BranchParts;
+  /** The login of another user of the virtual host that has an unfinished branch with this id. */
+  findOtherOwner(xid: string): string | undefined;
+  /** The ids of all that the user may decide: see `BranchReader.listUnfinished`. */
   listUnfinished(): readonly string[];
 }
+
+const noBody = new Uint8Array(0);
 
 /** Handles the steps of two-phase commit for one session (ADR 0073). */
 export class BranchHandler implements OwnedBranches {
@@ -31,16 +62,49 @@ export class BranchHandler implements OwnedBranches {
     this.#context = context;
   }
 
-  statusOf(xid: string): BranchStatus {
-    return this.#context.broker.branches.statusOf({ ...this.#owner, xid });
+  get recordsParts(): boolean {
+    return this.#context.broker.recordsBranchParts && this.#context.restricted === null;
+  }
+
+  get recoversOthers(): boolean {
+    return this.#context.access.recoversBranches === true && this.#context.restricted === null;
+  }
+
+  statusOf(xid: string, login?: string): BranchStatus {
+    return this.#context.broker.branches.statusOf(this.#nameOf(xid, login));
+  }
+
+  partsOf(xid: string): BranchParts {
+    const { id, broker } = this.#context;
+    const list = broker.branches.partsOf(this.#nameOf(xid));
+    const hasOwn = list?.sessions.has(id) === true;
+    return {
+      goal: list?.goal ?? null,
+      hasOwn,
+      hasOthers: (list?.sessions.size ?? 0) > (hasOwn ? 1 : 0),
+      isNext: list !== undefined && nextToPrepare(list) === id,
+      failure: broker.branches.failureOf(this.#nameOf(xid)),
+    };
+  }
+
+  findOtherOwner(xid: string): string | undefined {
+    const { host, login } = this.owner;
+    const owner = this.#context.broker.branches.findUnfinished(host, xid)?.login;
+    return owner === login || this.#context.restricted !== null ? undefined : owner;
   }
 
   listUnfinished(): readonly string[] {
-    return this.#context.broker.branches.listUnfinished(this.#owner).map(({ xid }) => xid);
+    const { branches, host } = this.#context.broker;
+    const listed = branches.listUnfinished(this.recoversOthers ? undefined : this.owner);
+    return [...new Set(listed.filter((branch) => branch.host === host).map(({ xid }) => xid))];
   }
 
-  get #owner(): BranchOwner {
+  get owner(): BranchOwner {
     return { host: this.#context.broker.host, login: this.#context.access.owner ?? '' };
+  }
+
+  #nameOf(xid: string, login?: string): BranchName {
+    return { ...this.owner, ...(login !== undefined && { login }), xid };
   }
 
   /** Handles a step that names no open transaction. */
@@ -49,15 +113,19 @@ export class BranchHandler implements OwnedBranches {
     // A restricted user has no branches.
     if (context.restricted !== null) return context.writeReceipt(frame);
     if (step === 'catchUp') return context.catchUp.require() ?? context.writeReceipt(frame);
-    const branch = this.orderOf(frame, step);
+    const login = frame.header(branchHeaders.login);
+    if (login !== undefined && !this.recoversOthers)
+      return new FrameError({ code: 'forbidden', message: 'The user may not finish the XA branches of other users' });
+    const branch = { ...this.orderOf(frame, step), ...(login !== undefined && { login }) };
     const token = context.unanswered.add('COMMIT', '', frame.header('receipt'), 0);
-    context.completions?.set(token, () => this.#endIfDecided(branch));
+    if (login === undefined) context.completions?.set(token, () => this.#endIfDecided(branch.xid, step === 'rollBack'));
     context.broker.submit({ type: 'commit', session: context.id, token, sends: [], settlements: [], branch });
     return null;
   }
 
   orderOf(frame: Frame, action: BranchAction): BranchOrder {
-    return { action, ...this.#owner, xid: frame.header(branchHeaders.xid) ?? '' };
+    const name = this.#nameOf(frame.header(branchHeaders.xid) ?? '');
+    return { action, ...name, part: this.#context.id, cause: frame.header(branchHeaders.cause) ?? '' };
   }
 
   /** Returns why this session can prepare no branch; null: it can. */
@@ -75,11 +143,21 @@ export class BranchHandler implements OwnedBranches {
     };
   }
 
+  /** Handles the effect `branchChanged`. */
+  reportChange(xid: string): void {
+    const { writer } = this.#context;
+    this.#endIfDecided(xid, false);
+    writer.begin('MESSAGE');
+    writer.header('subscription', branchSubscription);
+    writer.header(branchHeaders.xid, xid);
+    writer.end(noBody);
+  }
+
   /** The client has the messages again only after its own rollback. After another's, they are back in their queues. */
-  #endIfDecided({ xid, action }: BranchOrder): void {
+  #endIfDecided(xid: string, isOwnRollback: boolean): void {
     const status = this.statusOf(xid);
-    if (isUndecided(status)) return;
-    this.#prepared.get(xid)?.(action !== 'rollBack' || status !== 'rolledBack');
+    if (!this.#prepared.has(xid) || isUndecided(status) || this.partsOf(xid).hasOwn) return;
+    this.#prepared.get(xid)!(!isOwnRollback || status !== 'rolledBack');
     this.#prepared.delete(xid);
   }
 }

@@ -1,5 +1,5 @@
-import { notUnacknowledged, splitComposite } from '@lockstep/core';
-import type { BranchOrder } from '@lockstep/core';
+import { isPreparing, notUnacknowledged, splitComposite } from '@lockstep/core';
+import type { BranchAction, BranchOrder } from '@lockstep/core';
 import { isScheduleCommandTopic, quoteForError } from '@lockstep/kernel';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { Transaction } from './transaction.ts';
@@ -50,22 +50,24 @@ export class TransactionHandler {
   commit(frame: Frame): FrameError | null {
     const { servesBranches = false } = this.#context.limits;
     const step = servesBranches ? (frame.header(branchHeaders.step) as BranchStep | undefined) : undefined;
-    if (step !== undefined && step !== 'prepare' && step !== 'prepareOnce') return this.branches.handle(frame, step);
+    const prepares = step !== undefined && step !== 'catchUp' && isPreparing({ action: step });
+    if (step !== undefined && step !== 'commitAlone' && !prepares) return this.branches.handle(frame, step);
     const transaction = this.#findNamed(frame);
     if (transaction instanceof FrameError) return transaction;
     const refusal = this.#findRefusal(transaction);
     if (refusal !== null) return refusal;
-    if (step !== undefined) return this.#prepare(frame, transaction, step);
+    if (prepares) return this.#prepare(frame, transaction, step);
     if (transaction.wouldRepeatSends) return this.#refuseRepetition(frame, transaction);
     const denied = this.#findForbidden(transaction);
     if (denied !== null) return denied;
+    if (step === 'commitAlone') return this.#submit(frame, transaction, this.branches.orderOf(frame, step));
     if (!transaction.isEmpty) return this.#submit(frame, transaction);
     this.#context.transactions.end(transaction);
     return this.#context.writeReceiptInOrder(frame);
   }
 
   /** A void ACK refuses a branch even without SENDs, because other resources have the results of its message. */
-  #prepare(frame: Frame, transaction: Transaction, action: 'prepare' | 'prepareOnce'): FrameError | null {
+  #prepare(frame: Frame, transaction: Transaction, action: BranchAction): FrameError | null {
     if (transaction.hasVoidSettlement) return repetitionRefused();
     if (transaction.sends.some(({ destination }) => splitComposite(destination).some(isScheduleCommandTopic)))
       return new FrameError({
@@ -101,7 +103,7 @@ export class TransactionHandler {
     const token = this.#context.unanswered.add('COMMIT', where, receipt, transaction.bytes, receipt === undefined);
     const { completions } = this.#context;
     if (completions === null || transaction.settlesCumulatively) transaction.endSettlements(true);
-    else if (branch === undefined) completions.set(token, transaction.awaitOutcome());
+    else if (branch === undefined || !isPreparing(branch)) completions.set(token, transaction.awaitOutcome());
     else completions.set(token, this.branches.awaitPrepared(branch, transaction.awaitOutcome()));
     const request = { type: 'commit', session: this.#context.id, token, sends, settlements } as const;
     this.#context.broker.submit({ ...request, ...(declarations && { declarations }), ...(branch && { branch }) });

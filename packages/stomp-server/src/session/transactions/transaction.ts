@@ -121,7 +121,7 @@ export class Transaction {
 
   /** Tells the subscriptions the outcome for the messages that were acknowledged in the transaction. */
   endSettlements(isCommitted: boolean): void {
-    for (const { held } of this.#settled) for (const one of held) one.subscription.endTransaction(one, isCommitted);
+    endSettlements(this.#settled, isCommitted);
   }
 
   /**
@@ -130,7 +130,8 @@ export class Transaction {
    */
   awaitOutcome(): (isCommitted: boolean) => void {
     for (const { held } of this.#settled) for (const one of held) one.transaction = committing;
-    return (isCommitted) => this.endSettlements(isCommitted);
+    // A prepared branch can wait for long, so the function must not keep this transaction with its bodies.
+    return endSettlements.bind(null, this.#settled);
   }
 
   /** By destination: the messages and bytes that the transaction sends, minus those that it acknowledges. */
@@ -166,6 +167,13 @@ export class Transaction {
     }
     return [...groups.values()];
   }
+}
+
+function endSettlements(
+  settled: readonly { readonly held: readonly UnacknowledgedMessage[] }[],
+  isCommitted: boolean,
+): void {
+  for (const { held } of settled) for (const one of held) one.subscription.endTransaction(one, isCommitted);
 }
 
 /**
