@@ -39,6 +39,10 @@ interface JavaArrays {
 /** `start` and `end` reject if they fail. The calls that decide a branch resolve with the name of XA's code. */
 export class XaSession {
   readonly session: JmsSession;
+  /** The format of its xids, which tells their manager. */
+  format = 1;
+  /** The text of the last XAException. */
+  lastRefusal = '';
   readonly #resource: JavaXaResource;
 
   private constructor(session: JmsSession, resource: JavaXaResource) {
@@ -61,8 +65,12 @@ export class XaSession {
   }
 
   /** Does the work between `start` and `end`. */
-  async within<T>(branch: string, work: (session: JmsSession) => Promise<T>): Promise<T> {
-    await this.start(branch);
+  async within<T>(
+    branch: string,
+    work: (session: JmsSession) => Promise<T>,
+    flag: 'none' | 'join' = 'none',
+  ): Promise<T> {
+    await this.start(branch, flag);
     const result = await work(this.session);
     await this.end(branch);
     return result;
@@ -108,8 +116,9 @@ export class XaSession {
     try {
       return nameOf((await call(await this.#xidOf(branch))) ?? 0);
     } catch (error) {
-      if (error instanceof JavaException && error.xaCode !== 0) return nameOf(error.xaCode);
-      throw error;
+      if (!(error instanceof JavaException) || error.xaCode === 0) throw error;
+      this.lastRefusal = error.message;
+      return nameOf(error.xaCode);
     }
   }
 
@@ -119,7 +128,7 @@ export class XaSession {
       .classNamed<{ 'new'(): Promise<JavaXid> }>('org.apache.activemq.command.XATransactionId')
       .new();
     await Promise.all([
-      xid.setFormatId(1),
+      xid.setFormatId(this.format),
       xid.setGlobalTransactionId({ type: 'bytes', value: btoa(branch) }),
       xid.setBranchQualifier({ type: 'bytes', value: btoa('\0\u00ff') }),
     ]);

@@ -10,14 +10,21 @@ import { depthAt, failoverUriOf, openWireUriOf, startJmsCluster } from './jms-cl
 import { OpenWireLine } from './openwire-line.ts';
 import { ServerSessions, XaSession } from './xa-session.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
+import type { JavaConsumer } from './jms-api.ts';
 import type { JmsConnectOptions } from './jms-client.ts';
 import type { Step } from './openwire-line.ts';
 
 t.setTimeout(0);
 const java = startJava(t, '6');
+const atomikosFormat = Buffer.from('ATOM').readInt32BE();
 const [operator, application] = access.users;
 const users = [operator, ...['shop', 'stranger'].map((name) => ({ ...application, name }))];
-const config = JSON.stringify({ users, permissions: access.permissions });
+const adapter = { ...application, name: 'adapter', groups: ['apps', 'recovery'] };
+const config = JSON.stringify({
+  users: [...users, adapter],
+  permissions: access.permissions,
+  xaRecovery: { groups: ['recovery'] },
+});
 const cluster = await startJmsCluster({ nodes: 3, config, login: 'operator:test' });
 t.teardown(async () => cluster.stop(!t.passing()));
 const master = await cluster.connected();
@@ -228,37 +235,243 @@ await t.test('a consumer whose failed branch is not rolled back commits nothing,
   await xa.session.client.close();
 });
 
-await t.test('two connections are two resource managers, so a branch never spans two nodes', async (t) => {
-  const [receiver, neighbour, sender] = [await openXa(slave), await openXa(slave), await openXa(otherSlave)];
-  t.strictSame([await receiver.isSameRM(neighbour), await receiver.isSameRM(sender)], [false, false]);
-  await plain.send('apart', 'order');
-  const consumer = await receiver.session.consumer('apart');
-  for (const outcome of ['rollback', 'commit'] as const) {
-    const [first, second] = [`${outcome} 1`, `${outcome} 2`];
-    const order = await receiver.within(first, async () => nextText(consumer));
-    await sender.within(second, async (session) => session.send('apart.out', order));
-    t.strictSame([await receiver.prepare(first), await sender.prepare(second)], ['XA_OK', 'XA_OK']);
-    t.strictSame([await receiver[outcome](first), await sender[outcome](second)], ['XA_OK', 'XA_OK']);
-    t.strictSame(await drain('apart.out'), outcome === 'commit' ? ['order'] : [], outcome);
+await t.test(
+  'the connections of one user are one resource manager, until another manager than Atomikos begins',
+  async (t) => {
+    const [first, second, stranger] = [
+      await openXa(slave),
+      await openXa(otherSlave),
+      await openXa(slave, { login: ['stranger', 'test'] }),
+    ];
+    const compare = async (): Promise<boolean[]> => [await first.isSameRM(second), await first.isSameRM(stranger)];
+    t.strictSame(await compare(), [true, false]);
+    for (const [format, expected] of [
+      [atomikosFormat, true],
+      [1, false],
+    ] as const) {
+      first.format = format;
+      await first.within('empty', async () => {});
+      t.equal(await first.prepare('empty'), 'XA_RDONLY');
+      t.strictSame(await compare(), [expected, false]);
+    }
+  },
+);
+
+let joins = 0;
+
+/** One connection receives two orders and sends a note, and one at another node joins the branch and sends invoices. */
+class Join {
+  readonly name = `joined${++joins}`;
+  receiver!: XaSession;
+  sender!: XaSession;
+  /** The receiver's connections pass it. */
+  line!: OpenWireLine;
+  #consumer!: JavaConsumer;
+
+  static async start(t: Test, hasFailover = false, nodes = [slave, master]): Promise<Join> {
+    const join = new Join();
+    join.line = await OpenWireLine.open(nodes.map(openWireUriOf));
+    t.teardown(async () => join.line.close());
+    const uri = hasFailover ? failoverUriOf(join.line.uris) : join.line.uris[0]!;
+    join.receiver = await XaSession.open(await connect(uri, { isXa: true }));
+    join.sender = await openXa(otherSlave);
+    for (const order of ['1', '2']) await plain.send(join.name, order);
+    join.#consumer = await join.receiver.session.consumer(join.name);
+    return join;
   }
-  t.equal(await depthAt(cluster, 'apart'), 0);
+
+  async receive(branch = this.name): Promise<void> {
+    await this.receiver.within(branch, async (session) =>
+      session.send(`${this.name}.out`, `got ${await nextText(this.#consumer)} and ${await nextText(this.#consumer)}`),
+    );
+  }
+
+  async send(branch = this.name, to = `${this.name}.out`): Promise<void> {
+    await this.sender.within(branch, async (session) => session.send(to, 'invoice'), 'join');
+  }
+
+  async work(branch = this.name): Promise<void> {
+    await this.receive(branch);
+    await this.send(branch);
+  }
+
+  /** The orders that are left, and the messages that have arrived. */
+  async results(): Promise<unknown> {
+    return { orders: await depthAt(cluster, this.name), sent: await drain(`${this.name}.out`) };
+  }
+}
+
+const [whole, nothing] = [
+  { orders: 0, sent: ['got 1 and 2', 'invoice'] },
+  { orders: 2, sent: [] },
+];
+
+for (const over of ['receiver', 'sender'] as const) {
+  await t.test(`a joined branch is rolled back and committed whole, over the ${over}'s connection`, async (t) => {
+    const join = await Join.start(t);
+    const xa = join[over];
+    await join.work('unprepared');
+    t.equal(await xa.rollback('unprepared'), 'XA_OK');
+    await join.work(`prepared ${over}`);
+    t.strictSame([await xa.prepare(`prepared ${over}`), await xa.rollback(`prepared ${over}`)], ['XA_OK', 'XA_OK']);
+    t.strictSame(await join.results(), nothing);
+    await join.work();
+    t.equal(await xa.prepare(join.name), 'XA_OK');
+    t.strictSame([await xa.recover(join.name), await join.results()], [[join.name], nothing]);
+    t.equal(await xa.commit(join.name), 'XA_OK');
+    t.strictSame(await join.results(), whole);
+    t.strictSame([join.receiver.session.client.heard, join.sender.session.client.heard], [[], []]);
+  });
+}
+
+await t.test('a joined branch is committed in one phase, over any connection', async (t) => {
+  for (const over of ['receiver', 'sender', 'a third', 'one that has joined without work'] as const) {
+    const join = await Join.start(t);
+    const xa = over === 'receiver' || over === 'sender' ? join[over] : await openXa(master);
+    await join.work();
+    if (over === 'one that has joined without work') await xa.within(join.name, async () => {}, 'join');
+    t.strictSame([await xa.commitInOnePhase(join.name), await join.results()], ['XA_OK', whole], over);
+  }
 });
 
-await t.test("a user cannot see or finish another user's branch", async (t) => {
-  const [shop, stranger] = [await openXa(slave), await openXa(slave, { login: ['stranger', 'test'] })];
-  await shop.within('own', async (session) => session.send('own', 'invoice'));
-  for (const isPrepared of [false, true]) {
-    if (isPrepared) t.equal(await shop.prepare('own'), 'XA_OK');
-    t.strictSame(await stranger.recover(), []);
-    for (const call of ['commit', 'commitInOnePhase', 'rollback', 'forget'] as const)
-      t.equal(await stranger[call]('own'), 'XAER_NOTA', call);
-  }
-  t.strictSame(await drain('own'), []);
-  const recovery = await openXa(otherSlave);
-  t.strictSame(await recovery.recover(), ['own']);
-  t.equal(await recovery.commit('own'), 'XA_OK');
-  t.strictSame(await drain('own'), ['invoice']);
+await t.test('a connection without work does not vote read-only for the work of another', async (t) => {
+  const join = await Join.start(t);
+  await join.receive();
+  await join.sender.within(join.name, async () => {}, 'join');
+  t.strictSame([await join.sender.prepare(join.name), await join.sender.commit(join.name)], ['XA_OK', 'XA_OK']);
+  t.strictSame(await join.results(), { orders: 0, sent: ['got 1 and 2'] });
 });
+
+await t.test('a prepared branch outlasts the connection of a part', async (t) => {
+  for (const [decision, results] of [
+    ['commit', whole],
+    ['rollback', nothing],
+  ] as const) {
+    const join = await Join.start(t);
+    await join.work();
+    t.equal(await join.sender.prepare(join.name), 'XA_OK');
+    join.line.cut();
+    t.strictSame([await join.sender[decision](join.name), await join.results()], ['XA_OK', results]);
+  }
+});
+
+/** Each loses a part, and leaves the end of the branch to the sender. */
+const losses: Readonly<Record<string, readonly [cause: RegExp, lose: (join: Join) => Promise<void>]>> = {
+  'a connection that ends before the other joins': [
+    /has ended/,
+    async (join) => {
+      await join.receive();
+      join.line.cut();
+      await until('the receiver to fail', () => join.receiver.session.client.heard.length > 0);
+      await join.send();
+    },
+  ],
+  'a connection that ends after the other has joined': [
+    /has ended/,
+    async (join) => {
+      await join.work();
+      join.line.cut();
+    },
+  ],
+  'a connection that ends before the other joins without work': [
+    /has ended/,
+    async (join) => {
+      await join.receive();
+      join.line.cut();
+      await join.sender.within(join.name, async () => {}, 'join');
+    },
+  ],
+  'a connection that loses its acknowledgements, and whose `end` fails': [
+    /has ended/,
+    async (join) => {
+      await Promise.all([outcomeOfCall(join.receive()), join.line.holdAt('ACK').then(() => join.line.cut())]);
+      await join.send();
+    },
+  ],
+  'a message that is refused': [
+    /no write permission/,
+    async (join) => {
+      await join.receiver.within(join.name, async (session) => session.send('operations.x', 'note'));
+      await join.send();
+    },
+  ],
+  'a part that has not ended': [
+    /has not ended/,
+    async (join) => {
+      await join.receive();
+      await join.receiver.start(join.name, 'join');
+      await join.receiver.recover();
+      await join.send();
+    },
+  ],
+};
+
+for (const [name, [cause, lose]] of Object.entries(losses)) {
+  await t.test(`a joined branch is rolled back after ${name}`, async (t) => {
+    for (const call of ['prepare', 'commitInOnePhase'] as const) {
+      const join = await Join.start(t);
+      await lose(join);
+      t.strictSame([await join.sender[call](join.name), await join.results()], ['XA_RB', nothing], call);
+      t.match(join.sender.lastRefusal, cause);
+    }
+  });
+}
+
+await t.test('the parts that a client replays change no decided branch, and fail an undecided one', async (t) => {
+  const join = await Join.start(t, true);
+  const { receiver, sender, name } = join;
+  const earlier = Array.from({ length: 12 }, (_, i) => `${name} ${i}`);
+  for (const branch of earlier) {
+    await receiver.within(branch, async (session) => session.send(`${name}.out`, branch));
+    await sender.within(branch, async () => {}, 'join');
+    t.equal(await sender.prepare(branch), 'XA_OK');
+    if (branch !== earlier.at(-1)) await sender.commit(branch);
+  }
+  await join.work();
+  await Promise.all([receiver.recover(), join.line.holdAt('RECOVER').then(() => join.line.cut())]);
+  t.equal(await sender.commitInOnePhase(name), 'XA_RB');
+  t.strictSame(await sender.recover(name), [earlier.at(-1)]);
+  for (const branch of earlier) t.equal(await sender.commit(branch), 'XA_OK');
+  t.strictSame(await join.results(), { orders: 2, sent: earlier });
+  await receiver.session.client.close();
+});
+
+await t.test("only a group in `xaRecovery` sees and finishes another user's branch", async (t) => {
+  const [shop, stranger] = [await openXa(slave), await openXa(slave, { login: ['stranger', 'test'] })];
+  const recovery = await openXa(otherSlave, { login: ['adapter', 'test'] });
+  for (const [decision, sent] of [
+    ['commit', ['invoice']],
+    ['rollback', []],
+  ] as const) {
+    await shop.within(decision, async (session) => session.send('own', 'invoice'));
+    for (const answer of ['XAER_NOTA', 'XAER_RMFAIL']) {
+      if (answer === 'XAER_RMFAIL') t.equal(await shop.prepare(decision), 'XA_OK');
+      t.strictSame(await stranger.recover(), []);
+      for (const call of ['commit', 'commitInOnePhase', 'rollback', 'forget', 'prepare'] as const)
+        t.equal(await stranger[call](decision), answer, call);
+    }
+    t.match(stranger.lastRefusal, /xaRecovery\.groups/);
+    t.strictSame([await recovery.recover(), await drain('own')], [[decision], []]);
+    t.equal(await recovery[decision](decision), 'XA_OK');
+    t.strictSame([await shop.recover(), await drain('own')], [[], sent]);
+  }
+});
+
+await t.test(
+  'a joined branch is rolled back if the node of a part dies, and the shared id follows its start',
+  async (t) => {
+    const join = await Join.start(t);
+    const [idle, before] = [await openXa(master), await openXa(otherSlave)];
+    await join.work();
+    await cluster.kill(slave);
+    t.strictSame([await join.sender.commitInOnePhase(join.name), await join.results()], ['XA_RB', nothing]);
+    cluster.revive(slave);
+    await cluster.connected();
+    const after = await openXa(slave);
+    for (const xa of [idle, before]) await xa.recover();
+    t.strictSame([await after.isSameRM(idle), await after.isSameRM(before)], [true, true]);
+  },
+);
 
 await t.test('prepared branches outlast a kill of all nodes', async (t) => {
   for (const name of ['committed', 'rolledBack', 'unprepared']) {
