@@ -23,8 +23,16 @@ export const brokenBuildNames = [
   'reports-a-false-rollback',
   'repeats-wire-ids',
   'prepares-replayed-branches',
+  'forgets-lost-parts',
 ] as const;
 export type BrokenBuildName = (typeof brokenBuildNames)[number];
+
+/** An XA branch goes on without a part whose connection has ended. */
+const forgetLostParts = {
+  file: 'state/branches/branch-commands.ts',
+  from: 'this.#fail(list, cause);',
+  to: "if (list.goal !== 'work' && list.sessions.size > 1) list.unprepared.delete(session);",
+};
 
 /** Deliberately broken builds. The checker must detect each of them, or a run without violations proves nothing. */
 export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
@@ -132,8 +140,10 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     breaks: 'phantoms',
     needsJms: true,
   },
+  'forgets-lost-parts': { edits: [forgetLostParts], nemeses: [], breaks: 'halfTransactions', needsJms: true },
   'prepares-replayed-branches': {
     edits: [
+      forgetLostParts,
       {
         file: 'xa/open-branches.ts',
         from: 'const obstacle = transaction.findObstacle();',
@@ -149,8 +159,8 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       { file: 'messages/message-ids.ts', from: 'connectionId: `ID:${session}`', to: "connectionId: 'ID:broker'" },
       {
         file: 'messages/message-ids.ts',
-        from: 'producerSequence: this.#producerSequence++',
-        to: 'producerSequence: Number(messageId) || brokerSequence',
+        from: 'return pair ?? this.#uniqueId(text, brokerSequence);',
+        to: 'return { ...this.#uniqueId(text, brokerSequence), producerSequence: Number(messageId) || brokerSequence };',
       },
       { file: 'session/jms-consumers.ts', from: 'consumer.adopt(ackId, deliveryCount)', to: 'false' },
     ],

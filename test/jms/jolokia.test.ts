@@ -121,12 +121,23 @@ t.test("Metricbeat's and Telegraf's bulks", async (t) => {
       attribute: ['BrokerName', 'TotalConsumerCount', 'TempPercentUsage'],
     },
     { type: 'READ', mbean: queue('orders'), attribute: ['EnqueueCount'], config: { canonicalNaming: true } },
+    { type: 'read', mbean: queue('orders'), attribute: 'QueueSize,EnqueueCount' },
+    { type: 'read', mbean: destinations, attribute: 'Name,QueueSize' },
     { type: 'read', mbean: 'java.lang:type=Unknown', attribute: 'Uptime' },
   ];
   for (const path of ['?ignoreErrors=true&canonicalNaming=false', 'read']) {
     const [expected, actual] = await askBoth(async (url) => (await post(url, path, requests)).map(withoutTexts));
     t.strictSame(actual, expected, path);
   }
+});
+
+t.test('a star in the path of a GET stands for all attributes', async (t) => {
+  const [expected, actual] = await askBoth(async (url) => {
+    const all = (await get(url, `read/${queue('orders')}/*`)).value as Beans[string];
+    return [all['Name'], all['QueueSize']];
+  });
+  t.strictSame(actual, expected);
+  t.equal(actual[0], 'orders');
 });
 
 t.test('the checks for Nagios follow the names in the answers', async (t) => {

@@ -36,6 +36,16 @@ export const branchMutants: readonly Mutant[] = [
       this.#branches.sending.add(branch);
       return this.#state.onRareChange?.();`,
   }),
+  broken('XA: a branch is prepared without a part that is lost', {
+    file: commands,
+    from: 'this.#branches.parts.failures.set(branchKeyOf(list), cause);',
+    to: 'if (list.goal === "work") return;',
+  }),
+  broken('XA: the first part prepares the whole branch', {
+    file: commands,
+    from: 'if (list.unprepared.size > 0) return;',
+    to: '',
+  }),
   broken('XA: a snapshot lacks the outcomes of branches', {
     file: 'core/src/snapshot/branches.ts',
     from: 'this.#branches.outcomes.set(input.text(), readStatus(input));',

@@ -81,6 +81,10 @@ export class Workload {
         const node = cluster.nodes.find((member) => member.name === name)?.node;
         return node?.readiness().ready === true ? node.broker.replica.branches : null;
       },
+      levelAt: (name: string) => {
+        const node = cluster.nodes.find((member) => member.name === name)?.node;
+        return node?.readiness().ready === true ? node.log.level : 0;
+      },
       timeLagMs: () => {
         const times = cluster.nodes.flatMap(({ node, witness }) => (witness ? [] : (node?.broker.time.now() ?? [])));
         return Math.max(0, (cluster.leader?.node?.broker.time.now() ?? 0) - Math.min(...times));

@@ -96,6 +96,9 @@ t.test('`members remove` says first that the level rises without the only holder
   const cluster = await start(t, { build: await buildReleased(newestRelease) });
   const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   for (const node of cluster.nodes) await restart(cluster, node, node === a ? holding : {});
+  const file = join(t.testdir({ 'settings.yaml': 'xaRecovery: { groups: [adapters] }' }), 'settings.yaml');
+  const apply = () => lockstep('settings', 'apply', file, '--admin', `http://127.0.0.1:${b.adminPort}`);
+  t.match((await apply()).stderr, '`xaRecovery` needs feature level 12', 'the last release could not read that key');
   const remove = (id: string) => lockstep('members', 'remove', id, '--admin', `http://127.0.0.1:${b.adminPort}`);
   t.match(await remove(c.id), { code: 0, stdout: /^node c is leaving/ });
   await until('the removal', async () => (await cluster.status(b))?.members.length === 2);

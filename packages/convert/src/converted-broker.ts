@@ -22,6 +22,7 @@ export const MOVE_LINK = 'old';
 
 export const mebibyte: number = 1024 * 1024;
 const bodyBytesMax = 128 * mebibyte;
+const defaultTransactionBytes = 32 * mebibyte;
 
 export interface ConvertedListener {
   readonly kind: ConfiguredListenerKind;
@@ -89,6 +90,7 @@ export interface ConvertedBroker {
   log: Record<string, string>;
   /** Null if the old broker admits everybody. */
   access: ConvertedAccess | null;
+  xaRecovery?: { readonly groups: readonly string[] };
   populateJMSXUserID?: true | undefined;
   destinations: readonly (ConvertedPolicy & { readonly match: string })[];
   /** The entries of `destinations` with `topics`, one for each queue and selector. */
@@ -165,6 +167,9 @@ export function addListener(broker: ConvertedBroker, listener: ConvertedListener
 export function allowBodies(broker: ConvertedBroker, bytes: number, largest: number = bytes): Verdict {
   const allowed = Math.max(1024, Math.min(largest, bodyBytesMax));
   broker.limits['bodyBytes'] = formatSize(allowed);
+  // The old broker has no limit for transactions, so the largest message must fit into one, with its headers.
+  const transactionBytes = (Math.ceil(allowed / mebibyte) + 1) * mebibyte;
+  if (transactionBytes > defaultTransactionBytes) broker.limits['transactionBytes'] = formatSize(transactionBytes);
   const text = `\`limits.bodyBytes: ${formatSize(allowed)}\`.`;
   return bytes > allowed
     ? ['todo', `${text} That is the maximum: send larger messages in parts.`]
@@ -177,6 +182,16 @@ export function allowDefaultBodies(broker: ConvertedBroker, bytes: number, place
   const [outcome, text] = allowBodies(broker, bytes);
   const old = bytes === Infinity ? 'of any size' : `up to ${bytes / mebibyte} MiB`;
   report.add(place, '', [outcome, `The old broker accepts messages ${old}: ${text}`]);
+}
+
+/** ActiveMQ and Artemis let every user finish each prepared branch. Call it after the listeners and users are converted. */
+export function keepXaRecovery(broker: ConvertedBroker, place: string, report: Report): void {
+  if (broker.access === null || !servesJms(broker)) return;
+  broker.xaRecovery = { groups: ['*'] };
+  report.add(place, '', [
+    'converted',
+    "The old broker lets every user recover the XA branches of all users: `xaRecovery: { groups: ['*'] }`. It suffices to name the groups with which your resource adapters log in.",
+  ]);
 }
 
 /** Returns the size in the notation of the configuration. */

@@ -202,6 +202,7 @@ export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Prom
     ),
     users: [...users, ...administrators],
     permissions: access === null ? undefined : formatPermissions(access, virtualHosts),
+    xaRecovery: broker.xaRecovery,
     populateJMSXUserID: broker.populateJMSXUserID,
     destinations: formatSection(broker, formatDestinations),
     exchanges: formatSection(broker, ({ exchanges = [] }) => exchanges),

@@ -309,6 +309,7 @@ export type {
   BranchStatus,
   BranchView,
   PartGoal,
+  PartListView,
   OperatorAction,
 } from './model/branches.ts';
 export { withoutRoute } from './model/destinations/topic-route.ts';

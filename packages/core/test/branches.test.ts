@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Broker, branchesPerOwnerMax } from '../src/index.ts';
-import type { BranchAction, BranchStatus, Effect, OperatorAction } from '../src/index.ts';
+import type { BranchAction, BranchOrder, BranchStatus, Effect, OperatorAction } from '../src/index.ts';
 import { checkAccounts } from '../src/state/queues/present-messages.ts';
 import {
   Bench,
@@ -278,4 +278,98 @@ t.test('only an operator rolls a revived branch back', async (t) => {
   t.equal(statusOf(bench), 'revived');
   t.same(deliveries(decide(bench, 'rollBack')), ['o/1 order again #2']);
   t.equal(statusOf(bench), 'rolledBackByOperator');
+});
+
+function preparePart(...args: Parameters<typeof prepare>): UnsentRequest {
+  return {
+    ...prepare(...args),
+    branch: (order(args[0], 'preparePart') as { branch: BranchOrder }).branch,
+  } as UnsentRequest;
+}
+
+/** `r` has prepared its part, which acknowledges an order, and the part of `j` is still open. */
+function joining(action: BranchAction = 'collect'): { bench: Bench; tag: number } {
+  const bench = new Bench({ checksInvariants: true });
+  bench.do(...independent('r', 'j', 'm'), subscribe('i', 1, invoices));
+  const [tag] = tags(bench.do(send('p', orders, 'order'), subscribe('r', 1, orders)));
+  bench.do(order('r', 'enlist'), order('j', 'enlist'), order('j', action));
+  bench.do(preparePart('r', [`${invoices} one`], [tag!]));
+  return { bench, tag: tag! };
+}
+
+t.test('a branch whose parts are not all prepared cannot be committed, and is not in doubt', async (t) => {
+  const { bench } = joining();
+  t.same(
+    deliveries([
+      ...bench.do(order('m', 'commit'), subscribe('o', 1, orders)),
+      ...bench.changeMaster(),
+      ...bench.rest(),
+    ]),
+    [],
+  );
+  t.same([statusOf(bench), bench.broker.replica.branches.listUnfinished()], ['joining', []]);
+  bench.do(preparePart('j', [`${invoices} two`]));
+  t.same(deliveries(bench.do(order('m', 'commit'))), ['i/1 one', 'i/1 two']);
+  t.ok(isBalanced(bench));
+});
+
+t.test('the last part commits a branch whose manager has asked for one phase', async (t) => {
+  const { bench } = joining('collectAndCommit');
+  t.same(deliveries(bench.do(preparePart('j', [`${invoices} two`]))), ['i/1 one', 'i/1 two']);
+  t.equal(statusOf(bench), 'committed');
+});
+
+t.test('a part that is prepared takes its messages back when another is lost', async (t) => {
+  const { bench, tag } = joining();
+  const effects = bench.do(subscribe('o', 1, orders), end('j', 'lost'));
+  t.match(
+    effects.filter(({ type }) => type === 'branchChanged'),
+    [{ session: session('r'), xid: 'x' }],
+  );
+  t.same(deliveries([...effects, ...bench.do(order('r', 'rollBack'))]), []);
+  t.same([statusOf(bench), [...bench.records.positions]], ['rolledBack', [tag]]);
+  bench.do(settle('r', 1, 'ack', [tag]));
+  t.equal(bench.records.positions.size, 0);
+});
+
+t.test('a snapshot has the parts, and the start of their node ends them', async (t) => {
+  const { bench } = joining();
+  restart(bench);
+  t.match(deliveries(bench.do(subscribe('o', 1, orders), subscribe('i', 1, invoices))), { length: 1, 0: /^o.1 order/ });
+  restart(bench);
+  t.match(bench.broker.replica.branches.failureOf(name), /has ended/);
+});
+
+t.test('a part is not committed alone if the branch has another, or has lost one', async (t) => {
+  for (const other of [[], [end('j', 'lost')], [order('j', 'leave')]]) {
+    const bench = new Bench({ checksInvariants: true });
+    bench.do(...independent('r', 'j'), subscribe('i', 1, invoices), order('j', 'enlist'));
+    bench.do(...other, order('r', 'enlist'));
+    const sends = [{ destination: invoices, message: newMessage('half') }];
+    t.same(deliveries(bench.do({ ...order('r', 'commitAlone'), sends } as UnsentRequest)), []);
+    t.equal(bench.records.positions.size, 0);
+  }
+});
+
+t.test('a replayed part changes no decided branch, even if its outcome is forgotten', async (t) => {
+  for (const isForgotten of [false, true]) {
+    const { bench } = prepared();
+    const { branches } = bench.broker.replica.state;
+    bench.do(order('m', 'enlistOnce'), order('m', 'leave'));
+    t.equal(statusOf(bench), 'prepared');
+    bench.do(order('r', 'commit'));
+    if (isForgotten) branches.outcomes.clear();
+    t.same(deliveries(bench.do(order('m', 'enlistOnce'), order('m', 'leave'), order('r', 'commit'))), []);
+    t.same([statusOf(bench), branches.listUnfinished()], [isForgotten ? 'unknown' : 'committed', []]);
+  }
+});
+
+t.test('prepared topic messages count in the limits of the queues that collect them', async (t) => {
+  const bench = new Bench({ checksInvariants: true, ...everywhere({ maxMessages: 2, whenFull: 'reject' }) });
+  const topic = '/topic/news';
+  bench.do(...independent('r'), withOptions(subscribe('d', 1, topic), { durableName: 'd' }), unsubscribe('d', 1));
+  const xids = ['1', '2', '3'];
+  for (const xid of xids) bench.do(prepare('r', [`${topic} ${xid}`], [], xid));
+  for (const xid of xids) bench.do(order('r', 'commit', xid));
+  t.same(deliveries(bench.do(withOptions(subscribe('d', 2, topic), { durableName: 'd' }))), ['d/2 1', 'd/2 2']);
 });

@@ -19,6 +19,7 @@ interface BenchOptions {
   readonly budgetBytes?: number;
   readonly windowBytes?: number;
   readonly isRestricted?: boolean;
+  readonly greeting?: Draft<'WireFormatInfo'>;
   /** The one temporary destination that the user has. */
   readonly ownFullName?: string;
 }
@@ -111,7 +112,7 @@ export class TranslationBench {
     options?: BenchOptions,
   ): Promise<TranslationBench> {
     const bench = new TranslationBench(options);
-    bench.client(clientGreeting(), clientLogin(login));
+    bench.client(options?.greeting ?? clientGreeting(), clientLogin(login));
     bench.session('CONNECTED', { session: `session-${++sessions}` });
     await bench.frames();
     bench.commands();

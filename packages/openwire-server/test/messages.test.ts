@@ -20,7 +20,7 @@ import type { StompHeaders } from '../src/stomp-headers.ts';
 
 const limits = { ...defaultStompLimits, bodyBytes: 10_000 };
 const temporary = { toStomp: () => '/named-temp-queue/t', toJms: () => null };
-const ids = new WireMessageIds('shop', true);
+const ids = new WireMessageIds('shop', { isFaultTolerant: true, showsIdText: true });
 
 function translate(fields: Partial<Draft<'Message'>>, isFaultTolerant = false): TranslatedSend | JmsRefusal {
   return toStompMessage(overTheWire(jmsMessage(fields)), { limits, temporary, isFaultTolerant });
@@ -185,7 +185,7 @@ t.test('headers of a STOMP client cannot make a message unreadable, or forge its
 t.test("the application sees the sender's id, and the client's duplicate check one for each delivery", async (t) => {
   t.equal(roundTrip({}).messageId?.text, 'ID:host-40123-1700000000000-1:1:1:1:7');
   t.equal(received([]).messageId?.text, 'ID:12');
-  const later = new WireMessageIds('later', true);
+  const later = new WireMessageIds('later', { isFaultTolerant: true, showsIdText: true });
   const [first, again, afterFailOver] = [
     ids.toWire('7', undefined, 1),
     ids.toWire('7', undefined, 2),
@@ -200,7 +200,11 @@ t.test("the application sees the sender's id, and the client's duplicate check o
 
 t.test("a client without failover: gets the sender's whole id", async (t) => {
   const sent = overTheWire(jmsMessage()).messageId;
-  const messageId = new WireMessageIds('shop', false).toWire('12', jmsIdOf(sent)!, 0);
+  const messageId = new WireMessageIds('shop', { isFaultTolerant: false, showsIdText: true }).toWire(
+    '12',
+    jmsIdOf(sent)!,
+    0,
+  );
   t.strictSame(overTheWire(jmsMessage({ messageId })).messageId, sent);
 });
 

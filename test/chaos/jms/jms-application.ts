@@ -39,13 +39,16 @@ export class JmsApplication {
   isDone = true;
   readonly #context: ClientContext;
   readonly #plan: JmsPlan;
-  #client: JmsClient | null = null;
+  readonly #access: JmsAccess;
+  /** The first is the one that it drops. */
+  readonly #clients: JmsClient[] = [];
   #state: 'working' | 'stopped' | 'left' = 'working';
   #lastDropMs = monotonicMs();
 
   constructor(context: ClientContext, access: JmsAccess, plan: JmsPlan) {
     [this.#context, this.#plan, this.name, this.history] = [context, plan, plan.name, context.history];
-    this.#run(access).catch((error: unknown) => this.fail(error));
+    this.#access = access;
+    this.#run().catch((error: unknown) => this.fail(error));
   }
 
   get disturbsItself(): boolean {
@@ -114,18 +117,24 @@ export class JmsApplication {
 
   leave(): void {
     this.#state = 'left';
-    this.#client?.close().catch(() => undefined);
+    for (const client of this.#clients) client.close().catch(() => undefined);
   }
 
-  async #run({ java, uri, login }: JmsAccess): Promise<void> {
+  /** Opens a further connection, to any node. */
+  async connect(): Promise<JmsClient> {
+    const { java, uri, login } = this.#access;
     const client = await JmsClient.connect(java, uri, { ...this.#plan, login });
-    this.#client = client;
+    this.#clients.push(client);
     await client.connection.setExceptionListener((exception) => this.noteRefusal(exception));
-    await this.#plan.work(this, client);
+    return client;
+  }
+
+  async #run(): Promise<void> {
+    await this.#plan.work(this, await this.connect());
   }
 
   async #findSocket(): Promise<JavaSocket | null> {
-    const { java, connection } = this.#client!;
+    const { java, connection } = this.#clients[0]!;
     const transport = (await connection.getTransport()) as unknown as {
       narrow(to: object): Promise<JavaSocket | null>;
     };

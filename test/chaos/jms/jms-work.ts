@@ -89,17 +89,20 @@ class Transactions {
     }
   }
 
-  /** Runs `fill` in an XA branch with two phases, so no outcome is in doubt. */
-  async runBranch(xa: XaSession, fill: () => Promise<void>): Promise<void> {
-    const [app, transaction] = [this.#app, this.#current];
+  /** Runs an XA branch with two phases, so no outcome is in doubt. It is finished over the session of its last part. */
+  async runBranch(parts: readonly (readonly [xa: XaSession, fill: () => Promise<void>])[]): Promise<void> {
+    const [app, transaction, [xa]] = [this.#app, this.#current, parts.at(-1)!];
     const ask = async (call: 'prepare' | 'commit' | 'rollback', ...expected: readonly string[]): Promise<string> => {
       let answer = '';
       await app.risk(async () => (answer = await xa[call](transaction)));
       if (!expected.includes(answer)) app.noteWrongAnswer(`${answer} for ${call} of ${transaction}`);
       return answer;
     };
-    await xa.start(transaction);
-    const outcomes = [await outcomeOfCall(fill()), await outcomeOfCall(xa.end(transaction))];
+    const outcomes: string[] = [];
+    for (const [part, fill] of parts) {
+      await part.start(transaction, outcomes.length === 0 ? 'none' : 'join');
+      outcomes.push(await outcomeOfCall(fill()), await outcomeOfCall(part.end(transaction)));
+    }
     const failures = outcomes.filter((outcome) => outcome !== 'ok');
     for (const reason of failures.filter((failure) => !afterFailOver.test(failure))) app.noteWrongAnswer(reason);
     const vote = failures.length > 0 ? 'XA_RB' : await ask('prepare', 'XA_OK', 'XA_RDONLY', 'XA_RB');
@@ -186,22 +189,36 @@ export function relay(input: Source, outputs: readonly Source[], workMs = 0): Wo
   };
 }
 
-/** Like `relay`, with one message in each XA branch. The application is its own transaction manager. */
-export function relayWithXa(input: Source, outputs: readonly Source[]): Work {
+/**
+ * Like `relay`, with one message in each XA branch. The application is its own transaction manager. `joins`: it sends
+ * over a second connection, which joins the branch.
+ */
+export function relayWithXa(input: Source, outputs: readonly Source[], joins: boolean): Work {
   return async (app, client) => {
-    const xa = await XaSession.open(client);
-    const { session } = xa;
-    const consumer = await session.consumer(await find(session, input));
-    const to = await Promise.all(outputs.map(async (output) => find(session, output)));
-    const transactions = new Transactions(app, session);
-    await app.consume(async () =>
-      transactions.runBranch(xa, async () => {
-        const message = await consumer.receive(receiveMs);
-        if (message === null) return;
-        await transactions.receive(message, input.channel);
-        for (const [i, { channel }] of outputs.entries()) await transactions.send(to[i]!, channel);
-      }),
-    );
+    const receiver = await XaSession.open(client);
+    const sender = joins ? await XaSession.open(await app.connect()) : receiver;
+    const consumer = await receiver.session.consumer(await find(receiver.session, input));
+    const to = await Promise.all(outputs.map(async (output) => find(sender.session, output)));
+    const transactions = new Transactions(app, sender.session);
+    await app.consume(async () => {
+      let message: JavaMessage | null = null;
+      const receive = async (): Promise<void> => {
+        message = await consumer.receive(receiveMs);
+        if (message !== null) await transactions.receive(message, input.channel);
+      };
+      const send = async (): Promise<void> => {
+        if (message !== null)
+          for (const [i, { channel }] of outputs.entries()) await transactions.send(to[i]!, channel);
+      };
+      await transactions.runBranch(
+        joins
+          ? [
+              [receiver, receive],
+              [sender, send],
+            ]
+          : [[receiver, async () => receive().then(send)]],
+      );
+    });
   };
 }
 

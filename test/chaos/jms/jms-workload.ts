@@ -41,7 +41,8 @@ export async function addJmsClients(
   for (const source of [input, events, requests, news]) clients.expect(source);
   add('jms.relay', relay(input, outputs));
   add('jms.pulling-relay', relay(input, outputs), { options: { 'prefetchPolicy.all': 0 } });
-  add('jms.xa-relay', relayWithXa(input, outputs), { isXa: true });
+  add('jms.xa-relay', relayWithXa(input, outputs, false), { isXa: true });
+  add('jms.joining-relay', relayWithXa(input, outputs, true), { isXa: true });
   add('jms.listener', listen(events));
   add('jms.subscriber', subscribeDurably(news), { clientId: 'jms.subscriber' });
   add('jms.responder', respond(requests, replies));

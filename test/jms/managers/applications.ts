@@ -57,7 +57,7 @@ export class Application {
 }
 
 /** By default, Narayana recovers every two minutes, and leaves a branch without a decision alone for 20 s. */
-const quickRecovery = [
+export const quickRecovery: readonly string[] = [
   '-DRecoveryEnvironmentBean.periodicRecoveryPeriod=1',
   '-DRecoveryEnvironmentBean.recoveryBackoffPeriod=1',
   '-DJTAEnvironmentBean.orphanSafetyInterval=1000',
@@ -72,6 +72,18 @@ export function startRelay({ directory, databaseUrl, uris }: Surroundings): Appl
   // The client puts off the close of a consumer until its transaction ends, even if that waits for a message.
   const timeout = '-DCoordinatorEnvironmentBean.defaultTimeout=10';
   return new Application(directory, [...quickRecovery, timeout, ...logging, classPath, ...main]);
+}
+
+export function startAtomikos(
+  pool: 'own' | 'pooled-jms',
+): (surroundings: Surroundings, results: Results) => Application {
+  return ({ directory, databaseUrl, uris }: Surroundings, { rows }: Results): Application => {
+    // By default, Atomikos recovers every 10 s, and leaves a branch without a decision alone for five minutes.
+    const recovery = ['recovery_delay=1000', 'max_timeout=15000', 'registered=true', 'tm_unique_name=shop'];
+    const properties = [`-Dpool=${pool}`, `-Drows=${rows}`, ...recovery.map((one) => `-Dcom.atomikos.icatch.${one}`)];
+    const main = ['lockstep.managers.atomikos.JoiningRelay', databaseUrl, uris[0]!];
+    return new Application(directory, [...properties, classPath, ...main]);
+  };
 }
 
 export function startSpringBoot({ directory, databaseUrl, uris }: Surroundings): Application {

@@ -32,6 +32,39 @@
       <version>4.0.0</version>
     </dependency>
     <dependency>
+      <groupId>com.atomikos</groupId>
+      <artifactId>transactions-jms</artifactId>
+      <version>6.0.0</version>
+      <classifier>jakarta</classifier>
+    </dependency>
+    <dependency>
+      <groupId>com.atomikos</groupId>
+      <artifactId>transactions-jta</artifactId>
+      <version>6.0.0</version>
+      <classifier>jakarta</classifier>
+    </dependency>
+    <dependency>
+      <groupId>com.atomikos</groupId>
+      <artifactId>transactions-jdbc</artifactId>
+      <version>6.0.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.messaginghub</groupId>
+      <artifactId>pooled-jms</artifactId>
+    </dependency>
+    <!-- For WildFly. Our CI cannot fetch a newer version, or the whole archive of the adapter. -->
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-ra</artifactId>
+      <version>6.2.0</version>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>
     </dependency>
@@ -68,6 +101,13 @@
               <classifier>plus</classifier>
               <type>tar.gz</type>
               <outputDirectory>${project.build.directory}/tomee</outputDirectory>
+            </artifactItem>
+            <artifactItem>
+              <groupId>org.wildfly</groupId>
+              <artifactId>wildfly-dist</artifactId>
+              <version>39.0.1.Final</version>
+              <type>tar.gz</type>
+              <outputDirectory>${project.build.directory}/wildfly</outputDirectory>
             </artifactItem>
           </artifactItems>
         </configuration>

@@ -40,6 +40,8 @@ export interface ShopOptions {
   readonly start: (surroundings: Surroundings, results: Results) => Application;
   /** Default: both. */
   readonly results?: Results;
+  /** The broker's configuration. It must have the user `operator`, with the password `test`. */
+  readonly settings?: object;
 }
 
 interface ShopParts {
@@ -63,7 +65,11 @@ export class Shop {
 
   /** Everything ends with the test. If that fails, the cluster's directory stays, with the application's output. */
   static async open(t: Test, options: ShopOptions): Promise<Shop> {
-    const cluster = await startJmsCluster({ nodes: 3 });
+    const { settings } = options;
+    const cluster = await startJmsCluster({
+      nodes: 3,
+      ...(settings && { config: JSON.stringify(settings), login: 'operator:test' }),
+    });
     t.teardown(async () => cluster.stop(!t.passing()));
     const { results = { rows: true, invoices: true } } = options;
     const database = await Database.start();
@@ -76,8 +82,9 @@ export class Shop {
     const application = options.start({ directory, databaseUrl: database.url, uris }, results);
     t.teardown(async () => application.kill());
     const [java, uri] = [startJava(t, '6'), failoverUriOf(cluster.nodes.map(openWireUriOf))];
-    const session = await (await JmsClient.connect(java, uri)).session();
-    const recovery = await XaSession.open(await JmsClient.connect(java, uri, { isXa: true }));
+    const wishes = settings && { login: ['operator', 'test'] as const };
+    const session = await (await JmsClient.connect(java, uri, wishes)).session();
+    const recovery = await XaSession.open(await JmsClient.connect(java, uri, { ...wishes, isXa: true }));
     t.comment(directory);
     return new Shop({ results, cluster, database, line, application, session, recovery });
   }

@@ -44,6 +44,20 @@ async function expireInBuffer(trial: JmsTrial): Promise<void> {
   await trial.take('an expired dead letter', await session.consumer('ActiveMQ.DLQ', `trial = '${name}'`));
 }
 
+/** With this option, the client acknowledges each message in its transaction before it checks the expiry. */
+async function expireInTransaction(trial: JmsTrial): Promise<void> {
+  const { name } = trial;
+  const [client, other] = [await trial.connect({ options: { nonBlockingRedelivery: true } }), await trial.session()];
+  const session = await client.session('transacted');
+  const consumer = await session.consumer(name);
+  await untilExpired(await other.send(name, 'text', { ttlMs: 300, properties: { trial: name } }));
+  await other.send(name, 'last');
+  await trial.takeUntil('not expired', consumer);
+  trial.note('commit', await outcomeOfCall(session.jms.commit()));
+  await trial.take('an expired dead letter', await other.consumer('ActiveMQ.DLQ', `trial = '${name}'`));
+  trial.note('the ExceptionListener', client.heard.map(String));
+}
+
 async function scheduleInTransaction(trial: JmsTrial): Promise<void> {
   const session = await trial.session('transacted');
   const properties = { AMQ_SCHEDULED_DELAY: 1 };
@@ -80,6 +94,7 @@ export const edgeSequences: Readonly<Record<string, JmsSequence>> = {
   'a browser beside a consumer': browseHeldMessages,
   'dead letters of a durable subscriber': rejectAsSubscriber,
   "expiry in a consumer's buffer": expireInBuffer,
+  'expiry in a transaction with nonBlockingRedelivery': expireInTransaction,
   'a schedule in a transaction': scheduleInTransaction,
   'selectors on the fields of a message': selectByFields,
 };

@@ -42,6 +42,8 @@ export interface FeatureContext {
   readonly timeLagMs: () => number;
   /** The branches that a node knows; null: it does not run, or has not caught up. Only the feature `branches` needs it. */
   readonly branchesAt?: (node: string) => BranchReader | null;
+  /** The feature level that the node knows of; 0: it is not ready. */
+  readonly levelAt?: (node: string) => number;
 }
 
 export function startClient<S extends ClientScript>(

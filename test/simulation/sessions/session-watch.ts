@@ -300,7 +300,8 @@ class ObservedConnection implements ConnectionObserver {
     // An ERROR ends the connection. Other checks read its text.
     if (frame.command === 'ERROR') this.#state = 'leaving';
     if (isAboutHeartBeats(frame)) this.#checkSilence();
-    if (frame.command === 'MESSAGE' && frame.header('lockstep-pull') === undefined) this.#checkDelivery(frame);
+    const isNotice = frame.header('lockstep-pull') !== undefined || frame.header(branchHeaders.xid) !== undefined;
+    if (frame.command === 'MESSAGE' && !isNotice) this.#checkDelivery(frame);
     if (frame.command === 'MESSAGE' || frame.command === 'RECEIPT') this.#countFailOver();
   }
 
@@ -412,8 +413,9 @@ class ObservedConnection implements ConnectionObserver {
 
   #noteBranchStep(frame: Frame): void {
     const [step, xid = ''] = [frame.header(branchHeaders.step), frame.header(branchHeaders.xid)];
-    if (step === 'rollBack') this.#watch.branchRolledBack(xid, this);
-    if (step !== 'prepare') return;
+    // A joined connection only follows the rollback of another.
+    if (step === 'rollBack' && frame.header('follows') === undefined) this.#watch.branchRolledBack(xid, this);
+    if (step !== 'prepare' && step !== 'preparePart') return;
     const all = [...this.#subscriptions.values()].flatMap(({ unsettled }) => [...unsettled]);
     const acknowledged = all.filter(({ transaction }) => transaction === frame.header('transaction'));
     this.#watch.branchPrepared(xid, acknowledged);

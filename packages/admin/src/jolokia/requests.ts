@@ -68,12 +68,18 @@ export function readJolokiaRequest(json: unknown, query: object): JolokiaRequest
   return {
     type: type.toLowerCase(),
     name,
-    attribute: attribute || [],
+    attribute: readAttribute(attribute),
     operation: operation ?? '',
     path: path ?? '',
     isCanonical: String(options['canonicalNaming']) !== 'false',
     ignoresErrors: String(options['ignoreErrors']) === 'true',
   };
+}
+
+/** A text can be a list with commas, and `*` stands for all attributes. */
+function readAttribute(written: string | readonly string[] | null | undefined): JolokiaRequest['attribute'] {
+  const names = typeof written === 'string' && written.includes(',') ? written.split(',') : written || [];
+  return [names].flat().includes('*') ? [] : names;
 }
 
 /** Turns a decoded path such as `read/NAME/QueueSize` into the JSON of a POST. `!` escapes the next character. */
@@ -82,7 +88,7 @@ export function pathToJson(path: string): object {
   const [type = 'version', mbean, member, ...inner] = parts;
   if (type === 'exec') return { type, mbean, operation: member };
   if (type === 'list') return { type };
-  return { type, mbean, attribute: member?.includes(',') ? member.split(',') : member, path: inner.join('/') };
+  return { type, mbean, attribute: member, path: inner.join('/') };
 }
 
 /** Each answer repeats its request, by which collectors match the answers of a bulk. */

@@ -25,7 +25,7 @@ t.test('limits, policies and virtual destinations are converted, with a BOM and 
   });
   t.match(node, {
     listeners: [{ stomp: '0.0.0.0:61700', anonymous: true }],
-    limits: { bodyBytes: '100MiB' },
+    limits: { bodyBytes: '100MiB', transactionBytes: '101MiB' },
     journal: { hardLimitBytes: '8GiB' },
   });
   t.same(
@@ -48,6 +48,15 @@ t.test('limits, policies and virtual destinations are converted, with a BOM and 
   for (const part of [/activemq\.xml:4 .*memoryLimit="1mb"`\n.*no equivalent/, /madeUp="7"/, /as a comment: far/])
     t.match(report, part);
   t.notMatch(report, 'hunter2');
+});
+
+t.test('with users and JMS clients, every user can still recover the XA branches of the others', async (t) => {
+  const convert = async (uri: string, plugins: string) =>
+    convertTexts(t, { 'activemq.xml': xml(`${connector(uri)}<plugins>${plugins}</plugins>`) });
+  const { settings, report } = await convert('tcp://0.0.0.0:61616', ann('secret'));
+  t.same(settings.security.xaRecovery, { groups: ['*'] });
+  t.match(report, 'xaRecovery');
+  t.equal((await convert('stomp://0.0.0.0:61613', ann('secret'))).document['xaRecovery'], undefined);
 });
 
 t.test('JAAS users keep their groups, and guests get only the rights of their group', async (t) => {

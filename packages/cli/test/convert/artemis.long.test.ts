@@ -192,7 +192,7 @@ t.test('the differences that depend on clients are converted, or listed once', a
   ] as const;
   for (const [files, bodyBytes, differences] of brokers) {
     const { report, node } = await convertTexts(t, files);
-    t.same(node['limits'], bodyBytes && { bodyBytes });
+    t.same(node['limits'], bodyBytes && { bodyBytes, transactionBytes: `${Number.parseInt(bodyBytes) + 1}MiB` });
     for (const text of differences) t.equal(toDoIn(report).split(text).length, 2, text);
   }
 });

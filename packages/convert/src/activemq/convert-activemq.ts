@@ -1,7 +1,7 @@
 import { hasWildcard } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
-import { allowDefaultBodies, formatSize, mebibyte, newBroker, toId } from '../converted-broker.ts';
+import { allowDefaultBodies, formatSize, keepXaRecovery, mebibyte, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
 import type { InputFile } from '../input-files.ts';
@@ -241,6 +241,7 @@ function convertBroker(source: Bean, sources: Sources, { login, hasLink = true }
   convertUsage(source, broker);
   convertNetwork(source, broker);
   if (hasLink) convertMove(source, broker, { uri, login }, sources.report);
+  keepXaRecovery(broker, source.place, sources.report);
   reportJmsGaps(source, broker, sources.report);
   source.reportRest(explain);
   return broker;

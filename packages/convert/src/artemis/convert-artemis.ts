@@ -1,6 +1,6 @@
 import { readBeans } from '../activemq/beans.ts';
 import type { Bean } from '../activemq/beans.ts';
-import { allowDefaultBodies, newBroker, toId } from '../converted-broker.ts';
+import { allowDefaultBodies, keepXaRecovery, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, refuse } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
@@ -135,6 +135,7 @@ export function convertArtemis(
   const creation = convertAddressSettings(core, addresses, broker);
   addresses.convert(broker);
   broker.access = convertArtemisAccess({ core, bootstrap, isComplete }, addresses, creation, sources);
+  keepXaRecovery(broker, xml.name, report);
   if (addresses.fetchable.length > 0)
     broker.move = { name: 'old', peer: 'stomp', uri, duplex: true, drain: addresses.fetchable };
   report.add(xml.name, '', [

@@ -23,6 +23,11 @@ export interface ClientOffer {
   /** The client must get something in each interval of this length. 0: it does not check. */
   readonly expectsEveryMs: number;
   readonly jmsPackage: 'javax.jms' | 'jakarta.jms';
+  /**
+   * The client is one for Java, which shows the text of a message's id to its application. These name their release, or
+   * at least offer the cache, which the others lack.
+   */
+  readonly showsIdText: boolean;
 }
 
 /** @throws MalformedData */
@@ -39,6 +44,7 @@ export function readClientOffer({ magic, version, options: encoded }: Structure<
     silenceMsMax: inactivityMs === 0 ? 0 : Math.max(inactivityMs, 2 * offeredFirstCheckMs),
     expectsEveryMs: Math.min(inactivityMs, offeredInactivityMs),
     jmsPackage: isJakarta ? 'jakarta.jms' : 'javax.jms',
+    showsIdText: release !== undefined || options?.get('CacheEnabled')?.value === true,
   };
 }
 

@@ -272,7 +272,10 @@ export class OpenWireTranslator {
     });
     const context = {
       ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted },
-      ids: new WireMessageIds(connected.header('session') ?? '', isFaultTolerant),
+      ids: new WireMessageIds(connected.header('session') ?? '', {
+        isFaultTolerant,
+        showsIdText: this.#offer!.showsIdText,
+      }),
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
       ownChosenNameOf: (fullName: string) => serving().ownChosenNameOf(fullName),

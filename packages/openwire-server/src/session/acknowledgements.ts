@@ -13,8 +13,12 @@ type Ack = Structure<'MessageAck'>;
 const causeLengthMax = 256;
 /** The client describes its redelivery policy before the application's exception, which would then be cut off. */
 const policyDescription = /:RedeliveryPolicy \{[^}]*\}/;
+/** The cause with which a client rejects a message whose id it has had before. */
+const duplicateCause = /^Suppressing duplicate delivery|^Duplicate (?:dispatch|non transacted)/;
 /** By this much the broker's time may lag behind this node's clock. */
 const expiryMarginMs = 100;
+
+const release: StompHeaders = [['action', 'release']];
 
 const unmatched = new JmsRefusal(
   'invalid-frame',
@@ -109,17 +113,24 @@ export class Acknowledgements {
     const { client } = this.#context;
     if (ack.ackType === ackTypes.expired) consumer.markExpired(last);
     else consumer.markSeen(last);
+    // With `nonBlockingRedelivery`, the client acknowledges a message in its transaction before it checks the expiry.
+    if (ack.ackType === ackTypes.expired && !last.isCommitting) this.#transactions.withdraw(last);
     const range = this.#rangeOf(ack, consumer, last);
     const covered = range ?? new Set([this.#find(consumer, ack.firstMessageId) ?? last, last]);
     const deliveries = [...covered].filter(({ isCommitting }) => !isCommitting);
     const needsReceipt = ack.responseRequired && range !== null && deliveries.length > 0;
+    const isRejected =
+      ack.ackType === ackTypes.poison &&
+      duplicateCause.test(ack.poisonCause?.message ?? '') &&
+      this.#context.ids.noteRejected(last.messageId);
     for (const delivery of deliveries) {
-      const nack = consumer.getsCopies ? null : this.#nackHeaders(ack, consumer, delivery);
+      const nack = consumer.getsCopies ? null : isRejected ? release : this.#nackHeaders(ack, consumer, delivery);
       const isAnswered = needsReceipt && delivery === deliveries.at(-1);
       const onAnswer = isAnswered ? (refusal: JmsRefusal | null): void => client.answer(ack, refusal) : undefined;
       consumer.writeSettlement(nack === null ? 'ACK' : 'NACK', delivery, nack ?? [], onAnswer);
       consumer.held.remove(delivery);
     }
+    if (isRejected) consumer.repeatPull();
     if (range === null) this.#context.refuse(ack, unmatched);
     else if (!needsReceipt) client.answer(ack);
   }
@@ -132,7 +143,7 @@ export class Acknowledgements {
   ): StompHeaders | null {
     if (ackType === ackTypes.poison) {
       // If the application has really failed the message, it will do so once more.
-      if (consumer.mayRollBackItself) return [['action', 'release']];
+      if (consumer.mayRollBackItself) return release;
       const cause = poisonCause?.message?.replace(policyDescription, '') ?? 'The JMS client has rejected the message.';
       return [
         ['action', 'dead-letter'],

@@ -47,6 +47,7 @@ export class JmsConsumer {
   #state: 'waiting' | 'subscribing' | 'subscribed' | 'closed' = 'waiting';
   /** The `lockstep-pull` of a pull that has arrived before the subscription was confirmed. */
   #earlyPull: string | null = null;
+  #lastPullMs = -1;
   /** The application has received the deliveries up to this one. It may have received more. */
   #seenSequence = -Infinity;
   /** The last delivery that the client has found expired. It names that one as received, even ahead of its buffer. */
@@ -119,9 +120,15 @@ export class JmsConsumer {
    */
   pull(timeoutMs: number): void {
     if (this.prefetch > 0) return;
+    this.#lastPullMs = timeoutMs;
     const limit = timeoutMs === 0 ? 'forever' : String(Math.min(Math.max(timeoutMs, 0), pullMsMax));
     if (this.#state === 'subscribed') this.#writePull(limit);
     else this.#earlyPull = limit;
+  }
+
+  /** The client has rejected the message that answered its pull, and still waits. */
+  repeatPull(): void {
+    this.pull(this.#lastPullMs);
   }
 
   #writePull(limit: string): void {

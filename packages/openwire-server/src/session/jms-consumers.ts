@@ -201,10 +201,11 @@ export class JmsConsumers {
     if (messageId === '0') return consumer.dispatchNothing();
     const ackId = frame.header('ack') ?? messageId;
     const deliveryCount = frame.naturalNumber('delivery-count') ?? 1;
-    if (frame.header('redelivered') === 'true' && consumer.adopt(ackId, deliveryCount)) return;
+    const isRedelivered = frame.header('redelivered') === 'true';
+    if (isRedelivered && consumer.adopt(ackId, deliveryCount)) return;
     const sequence = ++this.#lastSequence;
     const message = toJmsMessage(frame, sequence, this.#translation);
-    consumer.dispatch(message, {
+    consumer.dispatch(isRedelivered ? this.#context.ids.orStandIn(messageId, message) : message, {
       sequence,
       messageId,
       ackId,

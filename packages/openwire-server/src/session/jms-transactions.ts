@@ -72,6 +72,12 @@ export class JmsTransactions {
     this.#context.client.answer(ack);
   }
 
+  /** The application has not got this delivery after all, so no transaction acknowledges it. */
+  withdraw(delivery: HeldDelivery): void {
+    for (const { acknowledged } of this.#open.values()) acknowledged.delete(delivery);
+    this.usedBranches?.open.withdraw(delivery);
+  }
+
   /** Another consumer may get these messages, so the transaction's results must not be sent. */
   addUnheldAck(ack: Structure<'MessageAck'>): void {
     const id = ack.transactionId!;

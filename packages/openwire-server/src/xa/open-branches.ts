@@ -148,6 +148,11 @@ export class OpenBranches {
     branch.consumers.add(consumer);
   }
 
+  /** See `JmsTransactions.withdraw`. */
+  withdraw(delivery: HeldDelivery): void {
+    this.#owners.get(delivery)?.transaction.acknowledged.delete(delivery);
+  }
+
   /** A branch that was open at a reconnect may have lost acknowledgements, also if it has ended afterwards. */
   findObstacle({ transaction, overlapped }: OpenBranch): JmsRefusal | null {
     // The client may have rolled the other branch back, and received its deliveries again in this one. This branch's

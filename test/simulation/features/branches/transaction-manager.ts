@@ -1,4 +1,4 @@
-import type { BranchReader, BranchStatus } from '@lockstep/core';
+import type { BranchName, BranchReader, BranchStatus } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
 import { branchHeaders } from '@lockstep/stomp-server';
 import type { BranchStep } from '@lockstep/stomp-server';
@@ -11,6 +11,10 @@ const owner = { host: defaultHost, login: '' };
 const workEveryMs = 150;
 
 type Decision = 'commit' | 'rollBack';
+
+export function nameOf(xid: string): BranchName {
+  return { ...owner, xid };
+}
 
 export function headersOfStep(step: BranchStep, xid: string): (readonly [string, string])[] {
   return [
@@ -126,6 +130,8 @@ export class TransactionManager implements ClientScript {
   }
 
   frame(client: SimClient, frame: Frame): void {
+    // It says that a branch has changed. The manager reads the status after its own requests.
+    if (frame.command === 'MESSAGE') return;
     const [step, xid] = readAnswer(frame);
     this.#asked.delete(xid);
     if (frame.command === 'ERROR') this.errors.push(`manager: ${frame.header('message')}`);
@@ -180,7 +186,7 @@ export class TransactionManager implements ClientScript {
 
   /** STOMP cannot show the status, so this reads it like the translation of OpenWire. Null: the node has stopped. */
   #statusAt(client: SimClient, xid: string): BranchStatus | null {
-    return this.#branchesAt(client)?.statusOf({ ...owner, xid }) ?? null;
+    return this.#branchesAt(client)?.statusOf(nameOf(xid)) ?? null;
   }
 
   #branchesAt({ node }: SimClient): BranchReader | null {

@@ -6,6 +6,7 @@ import type { ProducerScript } from '../../sim-workload.ts';
 import { duplicateIdHeader, numberOf, startClient, startProducer } from '../feature.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { FeatureConsumer } from '../feature-consumer.ts';
+import { Joiner } from './joiner.ts';
 import { invoices, journal, notices, orders, Relay, resultsOf, streamDeclaration } from './relay.ts';
 import { TransactionManager } from './transaction-manager.ts';
 
@@ -19,6 +20,7 @@ export class XaBranches implements Feature {
   );
   readonly histories: readonly History[] = [...this.#byDestination.values()];
   readonly #manager: TransactionManager;
+  readonly #joiner: Joiner;
   readonly #relays: readonly Relay[];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #streamOffsets = new Set<string>();
@@ -27,7 +29,11 @@ export class XaBranches implements Feature {
   constructor(context: FeatureContext) {
     const manager = new TransactionManager(context, (xid) => this.#expectResults(xid));
     this.#manager = startClient(context, 'manager', manager);
-    this.#relays = ['relay1', 'relay2'].map((name) => startClient(context, name, new Relay(context, name, manager)));
+    const joiner = startClient(context, 'joiner', new Joiner(context, () => manager.isDraining));
+    this.#joiner = joiner;
+    this.#relays = ['relay1', 'relay2'].map((name) =>
+      startClient(context, name, new Relay(context, name, manager, joiner)),
+    );
     const consume = (destination: string) => ({ destination, history: this.#byDestination.get(destination)! });
     this.#consumers = [
       FeatureConsumer.start(context, 'invoices', { ...consume(invoices), isOnlyConsumer: true }),
@@ -63,12 +69,20 @@ export class XaBranches implements Feature {
   }
 
   get errors(): readonly string[] {
-    return [this.#manager, ...this.#relays, ...this.#consumers, this.#producer].flatMap((one) => one?.errors ?? []);
+    return [this.#manager, this.#joiner, ...this.#relays, ...this.#consumers, this.#producer].flatMap(
+      (one) => one?.errors ?? [],
+    );
   }
 
   get seen(): Readonly<Record<string, number>> {
-    const repetitions = this.#relays.reduce((sum, relay) => sum + relay.repetitions, 0);
-    return { ...this.#manager.seen, 'orders handed back by a rollback': repetitions };
+    const sum = (count: 'repetitions' | 'joinedVotes' | 'lostParts'): number =>
+      this.#relays.reduce((total, relay) => total + relay[count], 0);
+    return {
+      ...this.#manager.seen,
+      'orders handed back by a rollback': sum('repetitions'),
+      'branches prepared over two connections': sum('joinedVotes'),
+      'branches that have lost a part': sum('lostParts'),
+    };
   }
 
   #startOrders(context: FeatureContext): void {
