@@ -365,7 +365,11 @@ t.test('a replayed part changes no decided branch, even if its outcome is forgot
 });
 
 t.test('prepared topic messages count in the limits of the queues that collect them', async (t) => {
-  const bench = new Bench({ checksInvariants: true, ...everywhere({ maxMessages: 2, whenFull: 'reject' }) });
+  const bench = new Bench({
+    checksInvariants: true,
+    hasQueueLimits: () => true,
+    ...everywhere({ maxMessages: 2, whenFull: 'reject' }),
+  });
   const topic = '/topic/news';
   bench.do(...independent('r'), withOptions(subscribe('d', 1, topic), { durableName: 'd' }), unsubscribe('d', 1));
   const xids = ['1', '2', '3'];

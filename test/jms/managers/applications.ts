@@ -74,6 +74,10 @@ export function startRelay({ directory, databaseUrl, uris }: Surroundings): Appl
   return new Application(directory, [...quickRecovery, timeout, ...logging, classPath, ...main]);
 }
 
+export function startForwarder(directory: string, source: string, target: string): Application {
+  return new Application(directory, [classPath, 'lockstep.managers.relay.Forwarder', source, target]);
+}
+
 export function startAtomikos(
   pool: 'own' | 'pooled-jms',
 ): (surroundings: Surroundings, results: Results) => Application {
