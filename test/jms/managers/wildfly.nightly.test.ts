@@ -15,12 +15,14 @@ const users = [
 ];
 const settings = { users, xaRecovery: { groups: ['adapters', 'ops'] } };
 
-const results = { rows: false, invoices: true };
-const shop = await Shop.open(t, { hasFailover: true, start: startWildFly, results, settings });
-await shop.order('order', 20);
-await shop.check(t, 'without failures');
-// The first of these is before the decision, and the others are after it.
-for (const step of ['the answer to PREPARE', 'COMMIT', 'the answer to COMMIT'] as const) {
-  await shop.killAt(step, 'the application');
-  await shop.check(t, `a kill of WildFly at ${step}`);
-}
+await t.test('WildFly is killed between the phases', async (t) => {
+  const results = { rows: false, invoices: true };
+  const shop = await Shop.open(t, { hasFailover: true, start: startWildFly, results, settings });
+  await shop.order('order', 20);
+  await shop.check(t, 'without failures');
+  // The first of these is before the decision, and the others are after it.
+  for (const step of ['the answer to PREPARE', 'COMMIT', 'the answer to COMMIT'] as const) {
+    await shop.killAt(step, 'the application');
+    await shop.check(t, `a kill of WildFly at ${step}`);
+  }
+});

@@ -62,6 +62,11 @@ const beanXml = `<ejb-jar xmlns="https://jakarta.ee/xml/ns/jakartaee" version="4
     </activation-config-property>`,
     )
     .join('')}</activation-config>
+  <resource-ref>
+    <res-ref-name>lockstep.managers.bean.BillingBean/broker</res-ref-name>
+    <res-type>jakarta.jms.ConnectionFactory</res-type>
+    <lookup-name>java:/broker</lookup-name>
+  </resource-ref>
 </message-driven></enterprise-beans></ejb-jar>`;
 
 const mdbXml = `<mdb>
@@ -78,16 +83,18 @@ export function startWildFly({ directory, uris }: Surroundings): Application {
   cpSync(join(home, 'standalone/configuration'), join(directory, 'configuration'), { recursive: true });
   const settings = readFileSync(join(directory, 'configuration/standalone.xml'), 'utf8')
     .replace('</session-bean>', `$&${mdbXml}`)
-    .replace('<default-bindings ', '$&jms-connection-factory="java:/broker" ')
     .replaceAll(/(name="txn-[\w-]+" port=)"\d+"/g, '$1"0"');
   put('configuration/standalone.xml', settings);
   const [adapter, bean] = ['deployments/activemq.rar', 'deployments/billing.war'];
   put(`${adapter}/META-INF/ra.xml`, describeAdapter(uris[0]!));
   put(`${adapter}/META-INF/ironjacamar.xml`, poolXml);
   put(`${bean}/WEB-INF/ejb-jar.xml`, beanXml);
-  for (const name of [adapter, bean]) put(`${name}.dodeploy`, '');
+  for (const name of [adapter, bean]) {
+    put(`${name}/META-INF/MANIFEST.MF`, 'Dependencies: jakarta.jms.api, org.slf4j\n');
+    put(`${name}.dodeploy`, '');
+  }
   for (const jar of readdirSync(join(target, 'dependency')).filter((name) =>
-    /^(activemq-(ra|client)|hawtbuf)/.test(name),
+    /^(activemq-(ra|client|broker)|hawtbuf)/.test(name),
   ))
     cpSync(join(target, 'dependency', jar), join(directory, adapter, jar));
   for (const part of ['lockstep/managers/Orders.class', 'lockstep/managers/bean'])

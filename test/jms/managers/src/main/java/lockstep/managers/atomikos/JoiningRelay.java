@@ -17,10 +17,12 @@ import org.postgresql.xa.PGXADataSource;
 
 /**
  * Receives each order over one connection of a pool, and sends its invoice over another. Atomikos
- * joins both in one branch. The system property "rows" adds a row, and "pool" chooses pooled-jms.
+ * joins both in one branch. The system property "rows" adds a row. With "pool", it uses pooled-jms,
+ * of which Atomikos enlists only one session in a transaction.
  */
 public final class JoiningRelay {
   private static final long RETRY_MS = 200;
+  private static final boolean IS_POOLED_JMS = "pooled-jms".equals(System.getProperty("pool"));
 
   private final UserTransactionManager manager = new UserTransactionManager();
   private final AtomikosDataSourceBean database = new AtomikosDataSourceBean();
@@ -33,7 +35,7 @@ public final class JoiningRelay {
     database.setXaDataSource(postgres);
     database.init();
     ActiveMQXAConnectionFactory broker = new ActiveMQXAConnectionFactory(uri);
-    pool = "pooled-jms".equals(System.getProperty("pool")) ? pooledJms(broker) : ownPool(broker);
+    pool = IS_POOLED_JMS ? pooledJms(broker) : ownPool(broker);
     manager.init();
   }
 
@@ -74,10 +76,7 @@ public final class JoiningRelay {
       first.start();
       manager.begin();
       try {
-        String order = receive(first);
-        if (order != null) {
-          bill(second, order);
-        }
+        work(first, second);
         manager.commit();
       } finally {
         if (manager.getTransaction() != null) {
@@ -87,17 +86,22 @@ public final class JoiningRelay {
     }
   }
 
-  private static String receive(Connection connection) throws Exception {
-    try (Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+  private void work(Connection first, Connection second) throws Exception {
+    String order;
+    try (Session session = first.createSession(true, Session.SESSION_TRANSACTED);
         MessageConsumer orders = session.createConsumer(session.createQueue("orders"))) {
-      return orders.receive(1000) instanceof TextMessage order ? order.getText() : null;
+      if (!(orders.receive(1000) instanceof TextMessage message)) {
+        return;
+      }
+      order = message.getText();
+      if (IS_POOLED_JMS) {
+        bill(session, order);
+      }
     }
-  }
-
-  private void bill(Connection connection, String order) throws Exception {
-    try (Session session = connection.createSession(true, Session.SESSION_TRANSACTED)) {
-      var invoices = session.createProducer(session.createQueue("invoices"));
-      invoices.send(session.createTextMessage(order));
+    if (!IS_POOLED_JMS) {
+      try (Session session = second.createSession(true, Session.SESSION_TRANSACTED)) {
+        bill(session, order);
+      }
     }
     if (Boolean.getBoolean("rows")) {
       try (var table = database.getConnection()) {
@@ -105,5 +109,9 @@ public final class JoiningRelay {
       }
     }
     Orders.check(order);
+  }
+
+  private static void bill(Session session, String order) throws Exception {
+    session.createProducer(session.createQueue("invoices")).send(session.createTextMessage(order));
   }
 }
