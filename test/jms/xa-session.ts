@@ -4,6 +4,8 @@ import { JavaException } from './java.ts';
 import type { JavaMessage, JavaXaResource, JavaXid } from './jms-api.ts';
 import type { JmsClient, JmsSession, Place } from './jms-client.ts';
 
+export const atomikosFormat: number = Buffer.from('ATOM').readInt32BE();
+
 /** The flags of `XAResource`. */
 const flags = {
   none: 0,

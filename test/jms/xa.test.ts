@@ -8,7 +8,8 @@ import { startJava } from './java.ts';
 import { JmsClient, nextText, outcomeOfCall, textsBefore } from './jms-client.ts';
 import { depthAt, failoverUriOf, openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 import { OpenWireLine } from './openwire-line.ts';
-import { ServerSessions, XaSession } from './xa-session.ts';
+import { untilBuffered } from './worker.ts';
+import { atomikosFormat, ServerSessions, XaSession } from './xa-session.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { JavaConsumer } from './jms-api.ts';
 import type { JmsConnectOptions } from './jms-client.ts';
@@ -16,7 +17,6 @@ import type { Step } from './openwire-line.ts';
 
 t.setTimeout(0);
 const java = startJava(t, '6');
-const atomikosFormat = Buffer.from('ATOM').readInt32BE();
 const [operator, application] = access.users;
 const users = [operator, ...['shop', 'stranger'].map((name) => ({ ...application, name }))];
 const adapter = { ...application, name: 'adapter', groups: ['apps', 'recovery'] };
@@ -280,6 +280,10 @@ class Join {
     return join;
   }
 
+  async untilBuffered(): Promise<void> {
+    await untilBuffered(this.#consumer, 2);
+  }
+
   async receive(branch = this.name): Promise<void> {
     await this.receiver.within(branch, async (session) =>
       session.send(`${this.name}.out`, `got ${await nextText(this.#consumer)} and ${await nextText(this.#consumer)}`),
@@ -433,6 +437,23 @@ await t.test('the parts that a client replays change no decided branch, and fail
   t.strictSame(await sender.recover(name), [earlier.at(-1)]);
   for (const branch of earlier) t.equal(await sender.commit(branch), 'XA_OK');
   t.strictSame(await join.results(), { orders: 2, sent: earlier });
+  await receiver.session.client.close();
+});
+
+await t.test('after a fail-over, Atomikos ignores that `end` throws, and its commit fails', async (t) => {
+  const join = await Join.start(t, true);
+  const { receiver, sender, name } = join;
+  for (const xa of [receiver, sender]) xa.format = atomikosFormat;
+  await join.untilBuffered();
+  await Promise.all([receiver.recover(), join.line.holdAt('RECOVER').then(() => join.line.cut())]);
+  await join.untilBuffered();
+  const attempt = async (branch: string): Promise<readonly string[]> => {
+    const end = await outcomeOfCall(join.receive(branch));
+    await join.send(branch);
+    return [end.includes('not replayed') ? 'thrown' : end, await sender.commitInOnePhase(branch)];
+  };
+  t.strictSame(await attempt(`${name} 1`), ['thrown', 'XA_RB']);
+  t.strictSame([await attempt(`${name} 2`), await join.results()], [['ok', 'XA_OK'], whole]);
   await receiver.session.client.close();
 });
 

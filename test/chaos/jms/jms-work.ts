@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import { JavaException } from '../../jms/java.ts';
 import { outcomeOfCall } from '../../jms/jms-client.ts';
-import { XaSession } from '../../jms/xa-session.ts';
+import { atomikosFormat, XaSession } from '../../jms/xa-session.ts';
 import type { JavaConsumer, JavaDestination, JavaMessage } from '../../jms/jms-api.ts';
 import type { JmsSession } from '../../jms/jms-client.ts';
 import type { Source } from '../clients/consumer.ts';
@@ -191,12 +191,13 @@ export function relay(input: Source, outputs: readonly Source[], workMs = 0): Wo
 
 /**
  * Like `relay`, with one message in each XA branch. The application is its own transaction manager. `joins`: it sends
- * over a second connection, which joins the branch.
+ * over a second connection, which joins the branch as with Atomikos.
  */
 export function relayWithXa(input: Source, outputs: readonly Source[], joins: boolean): Work {
   return async (app, client) => {
     const receiver = await XaSession.open(client);
     const sender = joins ? await XaSession.open(await app.connect()) : receiver;
+    if (joins) for (const xa of [receiver, sender]) xa.format = atomikosFormat;
     const consumer = await receiver.session.consumer(await find(receiver.session, input));
     const to = await Promise.all(outputs.map(async (output) => find(sender.session, output)));
     const transactions = new Transactions(app, sender.session);

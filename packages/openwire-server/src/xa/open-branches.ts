@@ -12,6 +12,7 @@ import type { PreparedBranches } from './prepared-branches.ts';
 import { ReplayProbe } from './replay-probe.ts';
 import { SilentConsumers } from './silent-consumers.ts';
 import { causeOfLoss, overlapsFailed, replayed } from './xa-answers.ts';
+import { isOfAtomikos } from './xids.ts';
 
 /** This connection's part of a branch, until it is prepared. It ends with the connection. */
 export interface OpenBranch {
@@ -51,6 +52,8 @@ export class OpenBranches {
   readonly #probed = new Set<OpenBranch>();
   /** The branch that has acknowledged each delivery last. */
   readonly #owners = new WeakMap<HeldDelivery, OpenBranch>();
+  /** The client has replayed more ended parts than its sessions can have unfinished. */
+  #replaysJoinedParts = false;
 
   constructor(
     context: JmsContext,
@@ -63,7 +66,7 @@ export class OpenBranches {
     this.#prepared = prepared;
     this.#createTransaction = createTransaction;
     this.#silent = new SilentConsumers(context, consumers, () =>
-      this.#byXid.values().some(({ endId, transaction }) => endId !== null && transaction.acknowledged.size === 0),
+      this.#byXid.values().some((branch) => this.#mayBeGivenUp(branch)),
     );
   }
 
@@ -154,7 +157,7 @@ export class OpenBranches {
   }
 
   /** A branch that was open at a reconnect may have lost acknowledgements, also if it has ended afterwards. */
-  findObstacle({ transaction, overlapped }: OpenBranch): JmsRefusal | null {
+  findObstacle({ xid, transaction, overlapped }: OpenBranch): JmsRefusal | null {
     // The client may have rolled the other branch back, and received its deliveries again in this one. This branch's
     // rollback repeats them all, so the next branch knows.
     for (const other of overlapped) {
@@ -164,6 +167,8 @@ export class OpenBranches {
     }
     const obstacle = transaction.findObstacle();
     if (obstacle !== null || transaction.acknowledged.size > 0) return obstacle;
+    // Atomikos goes on if `end` throws, which it does before the acknowledgement.
+    if (isOfAtomikos(xid) && this.#silent.listUnproven(transaction.sendingSession).length > 0) return acksMayBeLost;
     // This call also begins to watch a silent consumer, which may never get a further message and so a further branch.
     const silence = this.#silent.findObstacle(transaction.sendingSession);
     return transaction.mayBeReplayed && !this.#consumers.isEmpty ? acksMayBeLost : silence;
@@ -220,6 +225,17 @@ export class OpenBranches {
   }
 
   /**
+   * Whether the branch's `end` may have thrown, and its manager has not rolled it back: see `SilentConsumers`. A part
+   * that was finished over another connection looks the same, but is known to the log if it had any delivery.
+   */
+  #mayBeGivenUp({ xid, endId, transaction, probe, enlistment }: OpenBranch): boolean {
+    const branches = this.#context.branches();
+    if (endId === null || transaction.acknowledged.size > 0 || isOfAtomikos(xid)) return false;
+    if (!branches.recordsParts) return true;
+    return (probe === null ? enlistment !== 'none' : !this.#replaysJoinedParts) && branches.statusOf(xid) === 'unknown';
+  }
+
+  /**
    * A manager finishes a joined branch over another connection, so no request may come for this part. It stays only if
    * the state could not answer such a request, or if `SilentConsumers` must know that it was never rolled back.
    */
@@ -236,8 +252,10 @@ export class OpenBranches {
     const { limits, restoration } = this.#context;
     // The client replays each part that was finished over another connection, for as long as it lives. Only an END that
     // it still waits for can be unknown to the log. Each of its sessions has at most one such END, and one after that.
-    if (this.#probed.size > 2 * (restoration.sessions + 1) && this.#context.branches().recordsParts)
+    if (this.#probed.size > 2 * (restoration.sessions + 1) && this.#context.branches().recordsParts) {
+      this.#replaysJoinedParts = true;
       this.#dropOldest(this.#probed);
+    }
     if (this.#byXid.size >= limits.transactions && !this.#dropOldest(this.#byXid.values().filter(mayBeLeftOver)))
       return null;
     const branch: OpenBranch = {

@@ -56,14 +56,19 @@ export class SilentConsumers {
     this.#timer?.cancel();
   }
 
-  #listSuspects(sessionId: number | null): readonly JmsConsumer[] {
+  /** Returns the consumers that can still make `end` throw, in a branch whose sends are of that session. */
+  listUnproven(sessionId: number | null): readonly JmsConsumer[] {
     if (!this.#context.restoration.isReconnect) return [];
-    const suspects = this.#consumers.list().filter((consumer) => {
+    return this.#consumers.list().filter((consumer) => {
       const isUnproven = consumer.mayRollBackItself && !this.#acknowledging.has(consumer);
       return (
         isUnproven && consumer.held.first !== null && (sessionId ?? consumer.id.sessionId) === consumer.id.sessionId
       );
     });
+  }
+
+  #listSuspects(sessionId: number | null): readonly JmsConsumer[] {
+    const suspects = this.listUnproven(sessionId);
     return suspects.length > 0 && this.#hasEndedBranch() ? suspects : [];
   }
 
