@@ -19,6 +19,7 @@ interface BenchOptions {
   readonly budgetBytes?: number;
   readonly windowBytes?: number;
   readonly isRestricted?: boolean;
+  readonly greeting?: Draft<'WireFormatInfo'>;
   /** The one temporary destination that the user has. */
   readonly ownFullName?: string;
 }
@@ -68,6 +69,7 @@ export class TranslationBench {
       ...{
         broker: 'shop',
         resourceId: 'shop:a:1',
+        sharedResourceId: () => null,
         version: '1.0.0',
         clock,
         heartBeatTimers: clock,
@@ -77,7 +79,13 @@ export class TranslationBench {
       log: { ...silentLogger, warn: (message) => this.warnings.push(message) },
       serving: () => ({
         ...{ isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
-        branches: { statusOf: (xid) => this.branchStatuses.get(xid) ?? 'unknown', listUnfinished: () => [] },
+        branches: {
+          ...{ owner: { host: '/', login: '' }, recordsParts: false, recoversOthers: false },
+          statusOf: (xid) => this.branchStatuses.get(xid) ?? 'unknown',
+          partsOf: () => ({ goal: null, hasOwn: false, hasOthers: false, isNext: false, failure: undefined }),
+          findOtherOwner: () => undefined,
+          listUnfinished: () => [],
+        },
         ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
       }),
       adviceFor: (protocol) => `advice for ${protocol}`,
@@ -104,7 +112,7 @@ export class TranslationBench {
     options?: BenchOptions,
   ): Promise<TranslationBench> {
     const bench = new TranslationBench(options);
-    bench.client(clientGreeting(), clientLogin(login));
+    bench.client(options?.greeting ?? clientGreeting(), clientLogin(login));
     bench.session('CONNECTED', { session: `session-${++sessions}` });
     await bench.frames();
     bench.commands();
