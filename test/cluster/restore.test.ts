@@ -137,6 +137,7 @@ t.test('an import displaces no newer message, and its advice for the settings do
 
   const { stdout, stderr } = await at(node, 'import', file);
   t.match([stdout, stderr], [/^3 messages imported/, /left out: 2 messages that would displace newer ones/]);
+  t.match(stderr, /the limit of \/queue\/last \(maxMessages: 3\) has kept out 1 message/);
   const advised = /`lockstep (settings apply [^`]+)`/.exec(stderr)![1]!.split(' ');
   t.match(await at(node, ...advised, '--yes'), { code: 0, stdout: /\+ destinations \/queue\/other/ });
   t.same(await bodies(node, '/queue/last'), ['new', '2', '3']);

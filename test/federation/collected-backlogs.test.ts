@@ -59,6 +59,8 @@ t.test('a hub that is rebuilt from its file is handed what its collecting queue 
   await subscribeFor(network, 'hub', '/topic/news', ['branch']);
   t.match(await run(network, 'branch', 'links', 'hand-over', 'hub'), 'nothing is kept from a broker hub');
   await cluster.kill(node, 'SIGKILL');
+  await run(network, 'branch', 'policies', 'set', '/forward/hub', 'maxMessages=508', 'whenFull=drop-oldest', '--yes');
+  await send(branch, '/topic/news', numbered('displaced', 3));
   await send(branch, '/topic/orders', numbered('o', 500));
   await send(branch, '/topic/news', numbered('n', 7));
   rmSync(node.data, { recursive: true });
@@ -70,7 +72,7 @@ t.test('a hub that is rebuilt from its file is handed what its collecting queue 
   await until('the new order', () => bodiesOf(worker).length > 0);
   t.match(
     await run(network, 'branch', 'links', 'hand-over', 'hub'),
-    /broker hub durably wants 3 topics.* an old message thus becomes its latest/,
+    /broker hub durably wants 3 topics.* an old message thus becomes its latest.* \/forward\/hub has so far destroyed 3 messages/,
   );
   await until('the kept orders', () => bodiesOf(worker).length > 500);
   t.same(bodiesOf(worker), ['new', ...numbered('o', 500)]);

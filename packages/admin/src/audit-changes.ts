@@ -75,8 +75,9 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
     const { changed, revision, differences } = (settings ?? request.answer ?? {}) as Partial<ChangeResult>;
     // A dry run, or a request that repeats the current settings, changes nothing and is not recorded.
     if (changed === false && settings === undefined) return;
-    const { reason, messages, user } = (request.answer ?? {}) as {
+    const { reason, warning, messages, user } = (request.answer ?? {}) as {
       readonly reason?: string;
+      readonly warning?: string;
       readonly messages?: number;
       readonly user?: string;
     };
@@ -88,7 +89,8 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
       subject: (action === 'test-login' ? user : null) ?? subjectOf(request),
       ...(request.namedHost !== undefined && { host: request.namedHost.slice(0, 255) }),
       result: statusCode < 400 ? 'done' : statusCode < 500 ? 'refused' : 'failed',
-      reason,
+      // The warning of a move says which messages have stayed, or have gone beyond a limit.
+      reason: reason ?? warning,
       messages,
       ...(action === 'takeover' ? describeTakeover(request) : {}),
       ...(changed === true && action !== 'takeover'

@@ -69,5 +69,6 @@ export type RemoteBacklogView = Answer<typeof backlogSchema>;
 export const handOverDoneSchema = z.object({
   done: z.literal(true),
   topics: countSchema('Topics and patterns that the broker durably wants'),
+  warning: z.string().exactOptional().describe('Present if a limit has destroyed messages that waited for the broker'),
 });
 export type HandOverDone = Answer<typeof handOverDoneSchema>;

@@ -10,10 +10,11 @@ export const queueAdminDone = z
   .object({
     done: z.literal(true),
     messages: countSchema('Number of affected messages'),
+    stayed: countSchema('Messages that a move or a retry has left where they were; `warning` says why').exactOptional(),
     warning: z
       .string()
       .exactOptional()
-      .describe('Present if a named queue was unknown, or a retry has left dead letters.'),
+      .describe('Present if a named queue was unknown, or messages have stayed or have gone beyond a limit.'),
     remains: z.literal(true).exactOptional().describe('A deleted queue still collects its topics; `warning` says why'),
   })
   .meta({ id: 'DoneWithMessages' });

@@ -72,9 +72,23 @@ export const adoptionResultSchema = result.extend({
 });
 export type AdoptionResult = Answer<typeof adoptionResultSchema>;
 
+const importLimitSchema = z.object({
+  queue: z.string(),
+  messages: countSchema('Messages that do not fit'),
+  limit: z.string().describe('The key of the policy, with its value'),
+  effect: z
+    .enum(['left-out', 'destroys', 'dead-letters', 'refuses'])
+    .describe('left-out: they are not imported; refuses: they stay, and the queue takes no new ones'),
+});
+export type ImportLimit = Answer<typeof importLimitSchema>;
+
 export const blockAnswerSchema = z.object({
   done: z.literal(true),
   messages: z.int().describe('Number of messages received so far'),
+  limits: z
+    .array(importLimitSchema)
+    .optional()
+    .describe('After the last block: the queues whose limits the import has met'),
   settings: changeResultSchema.optional(),
 });
 export type BlockAnswer = Answer<typeof blockAnswerSchema>;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { BlockAnswer } from '@lockstep/api';
 
+import { describeImportLimits } from './import-limits.ts';
 import type { CommandPorts } from './offline/command-ports.ts';
 
 /** As JSON, a block stays below the 1 MiB that nginx accepts by default, unless a message is larger. */
@@ -15,13 +16,15 @@ const slowLineCharactersPerMs = 10;
 
 /** Sends the lines of an export to a broker, as one import. All methods throw CommandError. */
 export class BlockSender {
-  readonly #ports: Pick<CommandPorts, 'post'>;
+  /** After the end: the queues whose limits the import has met, of which the sender has warned. */
+  limits: BlockAnswer['limits'];
+  readonly #ports: Pick<CommandPorts, 'post' | 'warn'>;
   readonly #blockCharacters: number;
   readonly #id = randomUUID();
   #number = 0;
   #text = '';
 
-  constructor(ports: Pick<CommandPorts, 'post'>, blockCharacters: number = proxiedBlockCharacters) {
+  constructor(ports: Pick<CommandPorts, 'post' | 'warn'>, blockCharacters: number = proxiedBlockCharacters) {
     this.#blockCharacters = blockCharacters;
     this.#ports = ports;
   }
@@ -54,6 +57,9 @@ export class BlockSender {
     const block = { id: this.#id, number: this.#number++, text: this.#text, last, ...more };
     const limitMs = answerMs + 1000 * Math.floor(this.#text.length / slowLineCharactersPerMs / 1000);
     this.#text = '';
-    return (await this.#ports.post('/api/v1/import', block, limitMs)) as BlockAnswer;
+    const answer = (await this.#ports.post('/api/v1/import', block, limitMs)) as BlockAnswer;
+    this.limits = answer.limits;
+    for (const warning of describeImportLimits(this.limits ?? [])) this.#ports.warn(warning);
+    return answer;
   }
 }

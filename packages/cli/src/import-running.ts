@@ -65,7 +65,10 @@ export async function importIntoRunning(
       `${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`,
     );
   warnOfLeftOut(checked, messages, ports);
-  if (quiet) ports.print(jsonText({ file, messages, damages, ...describeChange(settings?.document, changed) }));
+  if (quiet)
+    ports.print(
+      jsonText({ file, messages, damages, limits: blocks.limits, ...describeChange(settings?.document, changed) }),
+    );
   else if (changed !== undefined) printChange(changed, flags);
 }
 

@@ -45,6 +45,17 @@ t.test('commands that change queues report their results', async (t) => {
   t.equal(json.stdout, '{"done":true,"messages":3412}\n');
 });
 
+t.test('a move or a retry that leaves messages says so, also by its exit code', async (t) => {
+  node.queueAdminResult = { done: true, messages: 5, stayed: 3, warning: 'left 3 messages' };
+  for (const args of [['move', 'a', 'b'], ['retry', 'a'], ['retry']]) {
+    t.match(await lockstep(args, environment), { code: 4, stdout: /^5 /, stderr: /left 3 messages/ });
+    t.match(await lockstep([...args, '--json'], environment), { code: 4, stdout: /"stayed":3/ });
+    await lockstep([...args, '--ignore-limits'], environment);
+    t.match(JSON.parse(node.asked.at(-1)!), { ignoreLimits: true });
+  }
+  node.queueAdminResult = { done: true, messages: 3 };
+});
+
 t.test('alarms are printed with their remedies', async (t) => {
   const shown = await lockstep(['alarms'], environment);
   t.equal(

@@ -10,11 +10,12 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { Edge } from './edge/edge.ts';
 import { ExpiredCounts } from './master/queues/expired-counts.ts';
+import { sizeLimitOf } from './master/limits/size-limit.ts';
 import { Mastership } from './master/mastership.ts';
 import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';
 import { describeQueue } from './master/recovery/describe-for-comparison.ts';
-import type { QueueFacts } from './master/recovery/describe-for-comparison.ts';
+import type { ImportTarget } from './master/recovery/message-import.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
 import type { Declaration } from './model/declarations.ts';
@@ -124,6 +125,14 @@ export class Broker {
   /** Expired messages that this node has removed as the master. */
   get expiredMessages(): number {
     return this.#masterOptions.expired.total;
+  }
+
+  /** Whether the queue has a limit of messages or bytes. Null: whether any queue may have one. */
+  mayLimit(queue: string | null): boolean {
+    const { options } = this.#masterOptions;
+    if (queue === null) return options.hasQueueLimits() || options.hasStreamPolicies();
+    const { messages, bytes } = sizeLimitOf(this.#replica.state, options, queue);
+    return Math.min(messages, bytes) < Infinity;
   }
 
   /**
@@ -281,10 +290,16 @@ function limitsOfNamedStream(
   };
 }
 
-/** Describes a queue of a stopped node under these policies of the settings. */
-export function describeStoredQueue(replica: Replica, policies: BrokerOptions, queue: string): QueueFacts {
+/** Describes the queues of a stopped node to an import, under these policies of the settings. */
+export function describeStoredQueues(
+  replica: Replica,
+  policies: BrokerOptions,
+): Pick<ImportTarget, 'roomOf' | 'limitOf'> {
   const options = { ...policies, policyOf: (destination: string) => policyOf(destination, policies, replica) };
-  return describeQueue({ state: replica.state, options }, queue, 0);
+  return {
+    roomOf: (queue) => describeQueue({ state: replica.state, options }, queue, 0),
+    limitOf: (queue) => sizeLimitOf(replica.state, options, queue),
+  };
 }
 
 /** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */

@@ -50,7 +50,7 @@ export type {
   QualifiedSelector,
   SubscriptionOptions,
 } from './model/requests.ts';
-export { Broker, describeStoredQueue } from './broker.ts';
+export { Broker, describeStoredQueues } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
 export { isScheduleMessage } from './schedule/schedule.ts';
 export { isAmbiguousTimeZone, isTimeZone } from './schedule/time-zone.ts';
@@ -66,6 +66,8 @@ export type {
   MessageSearch,
   QueueAdmin,
 } from './master/queues/queue-admin.ts';
+export type { MoveExcess } from './master/queues/move-target.ts';
+export type { LimitEffect } from './master/limits/size-limit.ts';
 export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusals.ts';
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
@@ -102,6 +104,7 @@ export type { LogLosses } from './state/links/link-recovery.ts';
 export type { LiveMessage } from './state/messages/live-messages.ts';
 export { ImportWriter } from './model/commands/import-writer.ts';
 export { MessageImport } from './master/recovery/message-import.ts';
+export type { ImportExcess } from './master/recovery/import-excess.ts';
 export type { ImportTarget } from './master/recovery/message-import.ts';
 export type { ImportedMessage } from './model/commands/import-writer.ts';
 export { heapShareBytes, stateHeapShare } from './state/limits/costs.ts';

@@ -140,7 +140,7 @@ export class RunnerBench {
         raft: { persistedIndex: this.persistedIndex, isInContact: true },
         progress: { isPending: false, steps: 0 },
         isWitness: false,
-        payload: (position) => (this.inMemory(this.numberOf(position)) ? this.#record(position) : null),
+        payload: (position) => (this.inMemory(this.numberOf(position)) ? this.record(position) : null),
         readPayloads: (positions) => this.readPayloads(positions),
         dialChannel: () => Promise.reject(new Error('there is no other node')),
         dead: new Set(),
@@ -217,7 +217,7 @@ export class RunnerBench {
     return this.#propose(commands.map((bytes) => Uint8Array.from(bytes))) as number;
   }
 
-  #record(position: number): Uint8Array {
+  record(position: number): Uint8Array {
     if (!this.live.has(position)) throw new Error(`the record of ${position} is not retained`);
     return this.#records.get(position)!;
   }

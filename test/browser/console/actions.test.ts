@@ -1,9 +1,10 @@
 /** Performs every action of the console once, and checks its warning and its result message. */
 import t from 'tap';
 
+import { lockstep } from '../../harness/program-runs.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
-import { createSampleData } from './sample-data.ts';
+import { createSampleData, send } from './sample-data.ts';
 
 const cluster = await ProcessCluster.start();
 const browser = await startBrowser();
@@ -16,6 +17,10 @@ const node = cluster.nodes[1]!;
 const [producer, worker] = await createSampleData(cluster.nodes[0]!.stompPort);
 const opened = await OpenConsole.at(browser, node);
 const { page } = opened;
+
+function operate(...args: readonly string[]): ReturnType<typeof lockstep> {
+  return lockstep(...args, '--admin', `127.0.0.1:${node.adminPort}`);
+}
 
 async function depthOf(queue: string): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/queues/${queue}`);
@@ -77,6 +82,25 @@ t.test('the console returns dead letters to their original queue', async (t) => 
   await opened.go('queue/orders');
   await opened.press('Retry dead letters…');
   t.equal((await opened.confirm('Retry')).told, '0 dead letters of /queue/orders moved back.');
+});
+
+t.test('a move leaves what does not fit, unless the operator ignores the limit', async (t) => {
+  await operate('policies', 'set', '/queue/small', 'maxMessages=5', 'whenFull=drop-oldest', '--yes');
+  producer!.say(send('/queue/many', 'x').repeat(7) + send('/queue/many', 'x', ['receipt:many']));
+  await producer!.receipt('many');
+  await opened.go('queue/many');
+  await opened.press('Move…');
+  await page.getByLabel('To queue').fill('small');
+  await opened.press('Move');
+  const alert = page.getByRole('dialog').getByRole('alert');
+  await alert.getByText('5 messages moved').waitFor();
+  t.match(await alert.innerText(), /eft 3 messages, because .queue.small is full \(maxMessages: 5\)/);
+  t.same([await depthOf('many'), await depthOf('small')], [3, 5]);
+  t.match(await operate('move', 'many', 'small'), { code: 4, stdout: /^0 messages moved/, stderr: /left 3 messages/ });
+  await page.getByLabel('Ignore limits').check();
+  await opened.press('Move');
+  await page.getByText(/^Warning: 3 messages went beyond the limit .* destroys its oldest/).waitFor();
+  t.equal(await depthOf('many'), 0);
 });
 
 t.test('a message sent from the topic page reaches the subscribers', async (t) => {

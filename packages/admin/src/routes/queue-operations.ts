@@ -34,10 +34,23 @@ const selector = z
   .transform((value) => (value.trim() === '' ? null : value))
   .describe('Move only messages that match, as in SUBSCRIBE');
 
+const limitsQuery = inputOf({
+  ignoreLimits: z
+    .enum(['true', 'false'], { error: 'must be true or false' })
+    .default('false')
+    .describe('Also move the messages for which the target has no room. It may then destroy its oldest messages'),
+});
+
+function limitsOf({ ignoreLimits }: z.output<typeof limitsQuery>): { readonly ignoreLimits?: true } {
+  return ignoreLimits === 'true' ? { ignoreLimits: true } : {};
+}
+
 const move = {
   summary: 'Move messages to another queue',
-  description: 'Unacknowledged messages are not moved. Moved messages keep their id, order, priority and headers.',
+  description:
+    'Unacknowledged messages stay, and so do those for which the target has no room. Moved messages keep their id, order, priority and headers.',
   params,
+  querystring: limitsQuery,
   body: inputOf({
     to: target,
     selector: selector.nullable().default(null),
@@ -91,7 +104,18 @@ const purge = {
 
 const messageParams = inputOf({ name: queueName, id: numberFrom(1, Number.MAX_SAFE_INTEGER, 'Id of the message') });
 const removeOne = { summary: 'Delete one message, unless a consumer holds it', params: messageParams, answers };
-const retryOne = { summary: 'Return one dead letter to its original queue', params: messageParams, answers };
+const retryOne = {
+  summary: 'Return one dead letter to its original queue',
+  params: messageParams,
+  querystring: limitsQuery,
+  answers,
+};
+const retry = {
+  summary: 'Return dead letters that are in the queue, or came from it, to their original queues',
+  params,
+  querystring: limitsQuery,
+  answers,
+};
 
 const remove = {
   summary: 'Delete a queue with all its messages',
@@ -110,7 +134,6 @@ const remove = {
 const summaries = {
   pause: 'Stop deliveries from the queue until it is resumed',
   resume: 'Resume deliveries from a paused queue',
-  retry: 'Return dead letters that are in the queue, or came from it, to their original queues',
 } as const;
 
 /**
@@ -153,7 +176,12 @@ export function addQueueAdminRoutes(server: TypedServer): void {
   );
 
   server.post('/api/v1/queues/:name/messages/:id/retry', { schema: retryOne }, (request, reply) =>
-    runOperation(request, reply, { type: 'retry-message', queue: request.params.name, id: request.params.id }),
+    runOperation(request, reply, {
+      type: 'retry-message',
+      queue: request.params.name,
+      id: request.params.id,
+      ...limitsOf(request.query),
+    }),
   );
 
   server.delete('/api/v1/queues/:name', { schema: remove }, (request, reply) =>
@@ -171,19 +199,23 @@ export function addQueueAdminRoutes(server: TypedServer): void {
     if (body.to === queue) return reply.code(400).send(invalidRequest(`to: the messages are already in ${queue}`));
     const reason = await explainMissingCreate(request, 'moveTo', body.to);
     if (reason !== null) return reply.code(403).send({ reason });
-    return runOperation(request, reply, { type: 'move', queue, ...body });
+    return runOperation(request, reply, { type: 'move', queue, ...body, ...limitsOf(request.query) });
   });
 
-  for (const type of ['pause', 'resume', 'retry'] as const) {
+  for (const type of ['pause', 'resume'] as const) {
     const schema = { summary: summaries[type], params, answers };
     server.post(`/api/v1/queues/:name/${type}`, { schema }, (request, reply) =>
       runOperation(request, reply, { type, queue: request.params.name }),
     );
   }
 
-  const all = { summary: 'Return all dead letters to their original queues', answers };
+  server.post('/api/v1/queues/:name/retry', { schema: retry }, (request, reply) =>
+    runOperation(request, reply, { type: 'retry', queue: request.params.name, ...limitsOf(request.query) }),
+  );
+
+  const all = { summary: 'Return all dead letters to their original queues', querystring: limitsQuery, answers };
   server.post('/api/v1/retry', { schema: all }, (request, reply) =>
-    runOperation(request, reply, { type: 'retry', queue: null }),
+    runOperation(request, reply, { type: 'retry', queue: null, ...limitsOf(request.query) }),
   );
 }
 

@@ -8,10 +8,11 @@ import type { RecoverFlags } from '../recover.ts';
 import type { CollectFlags } from './collect.ts';
 import type { ClockFlags } from './lists.ts';
 import type { ChangeFlags } from './members.ts';
-import type { DeleteFlags, MoveFlags, PurgeFlags } from './queues.ts';
+import type { DeleteFlags, MoveFlags, PurgeFlags, RetryFlags } from './queues.ts';
 import type { StatusFlags } from './status.ts';
 import type { TakeoverFlags } from './takeover.ts';
 
+const IGNORE_LIMITS = 'also move the messages for which the target has no room; it may then destroy its oldest ones';
 const QUEUE = 'NAME or /queue/NAME';
 const QUEUE_OR_LINK = '/queue/NAME, or a link as shown by `lockstep links`; any other NAME is a queue';
 
@@ -98,12 +99,14 @@ export function addQueueCommands(program: Command): void {
     .argument('<to>', 'the target queue')
     .option('--selector <selector>', 'move only messages that match, as in SUBSCRIBE')
     .option('--count <n>', 'move at most this many messages, the oldest first')
+    .option('--ignore-limits', IGNORE_LIMITS)
     .action(async (queue: string, to: string, flags: MoveFlags) =>
       (await import('./queues.ts')).moveMessages(queue, to, flags),
     );
   addJsonCommand(program, 'retry', 'return dead letters to their original queues')
     .argument('[queue]', 'only dead letters that came from this queue, or are in it')
-    .action(async (queue: string | undefined, flags: AdminFlags) =>
+    .option('--ignore-limits', IGNORE_LIMITS)
+    .action(async (queue: string | undefined, flags: RetryFlags) =>
       (await import('./queues.ts')).retryDeadLetters(queue, flags),
     );
   addJsonCommand(

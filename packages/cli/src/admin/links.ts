@@ -9,7 +9,7 @@ import {
   formatQuantity,
   formatTimestamp,
 } from '@lockstep/node';
-import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
+import { CommandError, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminUrl, AdminFlags } from '../admin-client.ts';
@@ -113,8 +113,9 @@ export async function discardBacklog(
 export async function handOverBacklog(broker: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/backlogs/${encodeURIComponent(broker)}/hand-over`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as HandOverDone;
-  const text = `broker ${broker} durably wants ${formatQuantity(outcome.topics, 'topic')}, and now gets the messages that were kept of ${outcome.topics === 1 ? 'it' : 'them'}, behind newer ones. If a topic retains messages there, an old message thus becomes its latest: publish the current value again when the kept messages have arrived. Other messages stay: \`lockstep links\` shows what is left. If the master changes meanwhile, repeat this command`;
+  const text = `broker ${broker} durably wants ${formatQuantity(outcome.topics, 'topic')}, and now gets the messages that were kept of ${outcome.topics === 1 ? 'it' : 'them'}, behind newer ones. If a topic retains messages there, an old message thus becomes its latest: publish the current value again when the kept messages have arrived. The limits of its queues apply, and \`lockstep alarms\` there counts what they take. Other messages stay: \`lockstep links\` shows what is left. If the master changes meanwhile, repeat this command`;
   printText(flags.json === true ? jsonText(outcome) : text);
+  if (outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }
 
 const confirmations = {

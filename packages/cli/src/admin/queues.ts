@@ -19,7 +19,11 @@ import { formatCount } from '../offline/texts.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
 
-export interface MoveFlags extends AdminFlags {
+export interface RetryFlags extends AdminFlags {
+  readonly ignoreLimits?: boolean;
+}
+
+export interface MoveFlags extends RetryFlags {
   readonly selector?: string;
   readonly count?: string;
 }
@@ -152,7 +156,12 @@ async function runOperation(
   printText(
     flags.json === true ? jsonText(outcome) : resultText(outcome.messages, outcome.done && outcome.remains === true),
   );
-  if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
+  if (outcome.stayed !== undefined) throw new CommandError(exitCodes.incomplete, outcome.warning!);
+  if (outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
+}
+
+function limitsQuery({ ignoreLimits }: RetryFlags): string {
+  return ignoreLimits === true ? '?ignoreLimits=true' : '';
 }
 
 async function previewPurge(queue: string, flags: AdminFlags): Promise<void> {
@@ -192,18 +201,18 @@ export async function moveMessages(given: string, target: string, flags: MoveFla
   const body = { to, selector, count };
   await runOperation(
     flags,
-    { method: 'POST', path: pathOf(queue, '/move'), body },
+    { method: 'POST', path: pathOf(queue, '/move') + limitsQuery(flags), body },
     (messages) => `${formatCount(messages, 'message')} moved from ${queue} to ${to}`,
   );
 }
 
-export async function retryDeadLetters(given: string | undefined, flags: AdminFlags): Promise<void> {
+export async function retryDeadLetters(given: string | undefined, flags: RetryFlags): Promise<void> {
   const queue = given === undefined ? null : parseQueue(given);
   const path = queue === null ? '/api/v1/retry' : pathOf(queue, '/retry');
   const which = queue === null ? '' : ` of ${queue}`;
   await runOperation(
     flags,
-    { method: 'POST', path },
+    { method: 'POST', path: path + limitsQuery(flags) },
     (messages) =>
       `${formatCount(messages, 'dead letter')}${which} returned to ${messages === 1 ? 'its original queue' : 'their original queues'}`,
   );

@@ -144,7 +144,7 @@ async function importIntoDisk(
       if (outcome.done) return outcome;
       throw new CommandError(exitCodes.failed, outcome.reason);
     };
-    const blocks = new BlockSender({ post }, blockCharacters);
+    const blocks = new BlockSender({ post, warn: printError }, blockCharacters);
     const messages = await blocks.end(await sendExport(checked, flags, blocks, thisMachine, true));
     warnOfLeftOut(checked, messages, thisMachine);
     // A starting node reads `settings.json` to decide whether it may listen beyond loopback.

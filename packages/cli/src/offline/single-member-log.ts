@@ -5,7 +5,7 @@ import {
   beginStreamsCommand,
   countLostCommand,
   defaultBrokerOptions,
-  describeStoredQueue,
+  describeStoredQueues,
   discardCommand,
   fromRepair,
   ImportWriter,
@@ -179,7 +179,7 @@ export class SingleMemberLog {
       isInFlight: () => false,
       isQueueInUse: () => false,
       route: refuseOwnMessage,
-      roomOf: (queue) => describeStoredQueue(replica, options, queue),
+      ...describeStoredQueues(replica, options),
     };
     const beginImport = (bytesMax: number): MessageImport | null => {
       start = propose([writer.begin(clock.wallMs(), replica.state.duplicateIds.limits)]) ?? 0;

@@ -178,7 +178,8 @@ t.test('an import displaces no newer message under the policies of the stopped n
   t.match(await lockstep(['import', data, join(directory, 'new'), '--settings']), { code: 0 });
   t.match(await lockstep(['import', data, join(directory, 'old')]), {
     stdout: /^2 messages imported/,
-    stderr: /left out: 4 messages that would displace newer ones/,
+    stderr:
+      /the limit of \/topic\/p \(retain: 1\) has kept out 3 messages[^]*left out: 4 messages that would displace newer ones/,
   });
   await lockstep(['export', data, join(directory, 'out')]);
   const bodies = readFileSync(join(directory, 'out'), 'utf8').match(/(?<="body":")\w+/g);

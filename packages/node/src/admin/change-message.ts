@@ -1,6 +1,7 @@
 import type { ProposedAdminWork, QueueAdmin } from '@lockstep/core';
 
-import type { MessageRequest, QueueAdminRefusal, QueueAdminStep } from './types.ts';
+import { describeTally, MoveTally } from './move-tally.ts';
+import type { MessageRequest, QueueAdminRefusal, QueueAdminRequest, QueueAdminStep } from './types.ts';
 import { formatCommand } from '../explain/wording.ts';
 
 /** See `QueueWork`. */
@@ -15,16 +16,22 @@ function refusal(why: QueueAdminRefusal['why'], reason: string): QueueAdminRefus
 }
 
 /** Carries out a request for one message on the master. */
-export async function changeMessage(request: MessageRequest, work: Proposer): Promise<QueueAdminStep> {
+export async function changeMessage(
+  request: Extract<QueueAdminRequest, MessageRequest>,
+  work: Proposer,
+): Promise<QueueAdminStep> {
   const { type, queue, id } = request;
+  const moves = new MoveTally(request);
   let obstacle = null as QueueAdminRefusal | null;
   const done = await work.proposeAndWait((queueAdmin) => {
     obstacle = findObstacle(request, queueAdmin);
     if (obstacle !== null) return { messages: 0, through: 0 };
-    return type === 'retry-message' ? queueAdmin.move(queue, [id], null) : queueAdmin.drop(queue, [id], false);
+    return type === 'retry-message' ? moves.move(queueAdmin, queue, [id], null) : queueAdmin.drop(queue, [id], false);
   });
   if (typeof done !== 'number') return { ...done, messages: 0 };
-  if (done > 0) return { done: true, messages: done, next: null };
+  if (done > 0) return { done: true, messages: done, next: null, ...moves.saved };
+  const { tally } = moves.saved;
+  if (request.type === 'retry-message' && tally !== undefined) return refusal('busy', describeTally(request, tally));
   return (
     obstacle ??
     refusal('busy', `message ${id} cannot be changed now: ${formatCommand('explain', queue, String(id))} says why`)

@@ -1,6 +1,6 @@
 import { isReconciliationOrder, readMessage } from '@lockstep/core';
 import { hasHostMark, hostOf, parseJsonOrNull } from '@lockstep/kernel';
-import type { ImportedMessage, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
+import type { ImportedMessage, ImportExcess, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
@@ -60,6 +60,8 @@ interface RunningImport {
   silence: Timer;
   /** The import is complete, and its messages are visible. This object is kept to answer repeated requests. */
   isOver: boolean;
+  /** What the limits of queues take. It is empty until the last block. */
+  limits: readonly ImportExcess[];
 }
 
 /** Maximum time for which an import occupies the event loop, milliseconds. */
@@ -168,6 +170,7 @@ export class ImportService {
       hosts: new Set(),
       announcedHosts: new Set(this.#ports.takeAnnouncedHosts()),
       isOver: false,
+      limits: [],
       outcome: Promise.resolve(interrupted),
       silence: this.#silence(id),
     };
@@ -204,8 +207,8 @@ export class ImportService {
     // command drops those messages, so only the replicated state has the true count.
     const { reconciliations } = this.#ports.broker.replica.state.recoveries;
     const reconciled = last && running.messages.order !== null ? reconciliations.at(-1) : undefined;
-    if (failure === null)
-      return { done: true, messages: reconciled?.messages ?? running.reader.messages - running.messages.omitted };
+    const messages = reconciled?.messages ?? running.reader.messages - running.messages.omitted;
+    if (failure === null) return { done: true, messages, ...(running.limits.length > 0 && { limits: running.limits }) };
     this.#drop(running.id);
     return failure;
   }
@@ -324,6 +327,7 @@ export class ImportService {
     const missing = this.#findMissingHost(running);
     if (missing !== null) return missing;
     await this.#protectNewer(running);
+    running.limits = running.messages.findExcess();
     let ended = 'later' as ReturnType<MessageImport['end']>;
     const failure = await this.#until(running, () => {
       if (ended === 'later') ended = running.messages.end();

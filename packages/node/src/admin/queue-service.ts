@@ -1,6 +1,7 @@
 import type { MessagesPage, MessageView, Page } from '@lockstep/api';
 import { countLeft, destroyingReasons, readMessage, splitDeadLetterReason } from '@lockstep/core';
 import type {
+  Broker,
   BrowsedMessage,
   Edge,
   Mastership,
@@ -19,8 +20,9 @@ import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
-import type { Declined } from '../requests/request-router.ts';
+import type { Declined, RequestOutcome } from '../requests/request-router.ts';
 import { refuseGreaterLoss } from './confirmed-loss.ts';
+import { describeRest, describeTally, isMoveRequest } from './move-tally.ts';
 import { withCost } from './paging.ts';
 import type { ListQuery, LocalListQuery, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
@@ -35,6 +37,7 @@ import type {
   QueueAdminStep,
   PageQuery,
   QueueAdminView,
+  QueueStepRequest,
 } from './types.ts';
 
 export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
@@ -42,6 +45,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
+    readonly mayLimit: Broker['mayLimit'];
     readonly edge: Pick<Edge, 'countReaders'>;
     readonly replica: Pick<Replica, 'topicOf' | 'isStream'>;
     readonly status: Pick<
@@ -66,6 +70,8 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
 const attemptsMax = 12;
 const countWarning =
   'the request is complete, but the count may be too low, because the master did not confirm one step in time';
+const olderMasterReason =
+  'the master has declined the request. If it still runs 0.11.0, it cannot keep to the limits of queues: make an upgraded node the master, or move the messages with `--ignore-limits`';
 const retryMs = 500;
 /** Maximum for the bodies on one page, unless the first message alone is larger. */
 const pageBytesMax = 4 * 1024 * 1024;
@@ -88,7 +94,9 @@ export class QueueService {
     this.#ports = ports;
     this.#readings = new StreamReadings(ports);
     const { requests } = ports;
-    requests.changeQueue.serve(this.#afterAnswered(({ order, cursor }) => ports.work.carryOut(order, cursor)));
+    const runStep = this.#afterAnswered(({ order, cursor }: QueueStepRequest) => ports.work.carryOut(order, cursor));
+    requests.moveMessages.serve(runStep);
+    requests.changeQueue.serve(async (request) => refuseIfSomeStay(request.order, await runStep(request)));
     requests.measureQueue.serve(async (query) => (await ports.work.measure(query)) ?? declined);
     requests.browseQueue.serve(this.#afterAnswered((query) => this.#page(query)));
     requests.describeQueue.serve(this.#afterAnswered(async (queue) => this.#view(queue, true) ?? 'none'));
@@ -109,7 +117,7 @@ export class QueueService {
       const reason = `${who} subscribed to ${order.queue}: stop them first, or force the deletion`;
       return { done: false, why: 'busy', reason, messages: 0 };
     }
-    const { unknownQueue, ...result } = await this.#runSteps(order);
+    const { unknownQueue, ...result } = await this.#runSteps(order, isVisible);
     if (!result.done && result.messages > 0) {
       const part = `the request has stopped after at least ${formatQuantity(result.messages, 'message')}`;
       return { ...result, reason: `${part}: ${result.reason}` };
@@ -123,14 +131,17 @@ export class QueueService {
     }
     // An unknown queue name gets a warning, because it may be misspelt. But a retry that has returned dead letters had
     // the right name: the queue had only ceased to exist when its last message left.
-    if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
+    if (unknownQueue === undefined || (order.type === 'retry' && (result.messages > 0 || 'stayed' in result)))
+      return result;
     const { name, nearest: ofAll } = unknownQueue;
     const nearest =
       ofAll === null || isVisible(ofAll)
         ? ofAll
         : findSimilarName(name, this.#ports.broker.status.queueNames(), isVisible);
     const hint = nearest === null ? '' : `; did you mean ${nearest}?`;
-    if (result.done) return { ...result, warning: `${name} was unknown: it had no messages and no consumers${hint}` };
+    const warning = `${name} was unknown: it had no messages and no consumers${hint}`;
+    if (result.done)
+      return { ...result, warning: result.warning === undefined ? warning : `${result.warning}; ${warning}` };
     return result.why === 'not-found' ? { ...result, reason: result.reason + hint } : result;
   }
 
@@ -195,26 +206,43 @@ export class QueueService {
     return subscriptions.filter(({ offset }) => offset !== undefined).length;
   }
 
-  async #runSteps(order: QueueAdminRequest): Promise<QueueAdminResult & Pick<QueueAdminStep, 'unknownQueue'>> {
+  /**
+   * A master of 0.11.0 declines `moveMessages`, and would move messages without regard to limits. It gets the request
+   * only if no limit is at stake.
+   */
+  async #askForStep(request: QueueStepRequest): Promise<RequestOutcome<QueueAdminStep>> {
+    const { requests, broker } = this.#ports;
+    const { order } = request;
+    if (!isMoveRequest(order)) return requests.changeQueue.ask(request);
+    const asked = await requests.moveMessages.ask(request);
+    if (asked.failure !== 'declined') return asked;
+    const isAtStake = order.ignoreLimits !== true && broker.mayLimit(order.type === 'move' ? order.to : null);
+    return isAtStake ? asked : requests.changeQueue.ask(request);
+  }
+
+  async #runSteps(
+    order: QueueAdminRequest,
+    isVisible: (queue: string) => boolean,
+  ): Promise<QueueAdminResult & Pick<QueueAdminStep, 'unknownQueue'>> {
     let found: Pick<QueueAdminStep, 'unknownQueue'> = {};
     let cursor: QueueAdminCursor | null = null;
     let messages = 0;
     let withoutOrigin = 0;
     let mayMissMessages = false;
     for (let attempts = 1; ;) {
-      const asked = await this.#ports.requests.changeQueue.ask({ order, cursor });
+      const asked = await this.#askForStep({ order, cursor });
       const step: QueueAdminStep | undefined = asked.reply;
       if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
       if (step !== undefined && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;
         if (!step.done) return { ...step, messages };
         withoutOrigin += step.withoutOrigin ?? 0;
-        if (step.next === null && withoutOrigin > 0) {
-          const warning = `left ${formatQuantity(withoutOrigin, 'dead letter')} whose subscription or queue is gone or at another broker: consume, move or purge such messages`;
-          return { done: true, messages, warning };
+        if (step.next === null) {
+          const rest = isMoveRequest(order) ? describeRest(order, step.tally, withoutOrigin, isVisible) : {};
+          if (!mayMissMessages) return { done: true, messages, ...rest, ...found };
+          const warning = rest.warning === undefined ? countWarning : `${rest.warning}; ${countWarning}`;
+          return { done: true, messages, ...rest, warning };
         }
-        if (step.next === null && mayMissMessages) return { done: true, messages, warning: countWarning };
-        if (step.next === null) return { done: true, messages, ...found };
         const next: QueueAdminCursor | QueueAdminRefusal =
           cursor === null && 'confirmed' in order ? await this.#confine(order, order.confirmed, step.next) : step.next;
         if ('why' in next) return next;
@@ -230,6 +258,8 @@ export class QueueService {
       const isRepeatable = order.type !== 'move' || order.count === null;
       if (attempts++ < attemptsMax && isRepeatable) await sleep(this.#ports.clock, retryMs);
       else if (step !== undefined) return { ...step, messages };
+      else if (asked.failure === 'declined' && isMoveRequest(order) && !mayMissMessages)
+        return { done: false, why: 'no-leader', reason: olderMasterReason, messages };
       else {
         const reason =
           'no master has answered, and the request may have been carried out in part: check the queue and try again';
@@ -339,6 +369,16 @@ export class QueueService {
     });
     return { queue, messages, next: found[pageMessages.length]?.position ?? null };
   }
+}
+
+/**
+ * A node of 0.11.0 asks for its moves with `changeQueue`, and reads no tally. It learns from a refusal that messages have
+ * stayed. The rights of its user are unknown here, so the reason names no queue but the target of a move.
+ */
+function refuseIfSomeStay(order: QueueAdminRequest, step: QueueAdminStep): QueueAdminStep {
+  if (!step.done || step.tally === undefined || !isMoveRequest(order) || order.ignoreLimits === true) return step;
+  const reason = describeTally(order, step.tally, () => order.type === 'move');
+  return { done: false, why: 'busy', reason, messages: step.messages };
 }
 
 /**

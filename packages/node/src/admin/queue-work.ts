@@ -28,6 +28,7 @@ import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import { changeMessage } from './change-message.ts';
+import { MoveTally } from './move-tally.ts';
 import type {
   ContentsQuery,
   QueueAdminCursor,
@@ -179,20 +180,22 @@ export class QueueWork {
     this.#turnSinceMs = clock.monotonicMs();
     const endMs = this.#turnSinceMs + stepMs;
     const { through, left } = cursor;
+    const moves = new MoveTally(order, cursor.tally);
+    const stayedBefore = moves.stayed;
     let messages = 0;
     let withoutOrigin = 0;
     const progress = (next: QueueAdminCursor | null): QueueAdminStep => ({
       done: true,
       messages,
-      next,
+      ...(next === null ? { next, ...moves.saved } : { next: { ...next, ...moves.saved } }),
       ...(withoutOrigin === 0 ? {} : { withoutOrigin }),
     });
     for (const queue of await runInTurns(clock, this.#queuesOf(order, cursor))) {
       for (let from: number | null = queue === cursor.queue ? cursor.from : 0; from !== null;) {
-        const rest = left === null ? null : left - messages;
-        if (rest === 0) return { done: true, messages, next: null };
+        const rest = left === null ? null : left - messages - (moves.stayed - stayedBefore);
+        if (rest === 0) return progress(null);
         if (clock.monotonicMs() >= endMs) return progress({ queue, from, through, left: rest });
-        const step = await this.#runStep(order, { queue, from, through, left: rest });
+        const step = await this.#runStep(order, { queue, from, through, left: rest }, moves);
         if ('why' in step) return { ...step, messages };
         messages += step.messages;
         withoutOrigin += step.withoutOrigin ?? 0;
@@ -267,7 +270,7 @@ export class QueueWork {
     return yield* sortInSteps(names, compareNames);
   }
 
-  async #runStep(order: QueueAdminRequest, cursor: QueueAdminCursor): Promise<StepResult> {
+  async #runStep(order: QueueAdminRequest, cursor: QueueAdminCursor, moves: MoveTally): Promise<StepResult> {
     const { queue, from, through, left } = cursor;
     const queueAdmin = this.#ports.broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
@@ -286,24 +289,24 @@ export class QueueWork {
       await sleep(this.#ports.clock, retryMs);
       return { messages: 0, next: from };
     }
-    if (order.type === 'move' && selector !== null) return this.#moveSelected(order.to, selector, cursor);
+    if (order.type === 'move' && selector !== null) return this.#moveSelected(order.to, selector, cursor, moves);
     const withoutOrigin = order.type === 'retry' ? queueAdmin.countWithoutOrigin(queue, positions) : 0;
     const done = await this.proposeAndWait((now) => {
-      if (order.type === 'move') return now.move(queue, positions, order.to);
-      if (order.type === 'retry') return now.move(queue, positions, null);
+      if (order.type === 'move') return moves.move(now, queue, positions, order.to);
+      if (order.type === 'retry') return moves.move(now, queue, positions, null);
       if (order.type === 'delete') return now.drop(queue, positions, order.forced, 'deleted');
       return now.drop(queue, positions, false, 'purged');
     });
     return typeof done === 'number' ? { messages: done, next, withoutOrigin } : done;
   }
 
-  #moveSelected(to: string, selector: string, cursor: QueueAdminCursor): Promise<StepResult> {
+  #moveSelected(to: string, selector: string, cursor: QueueAdminCursor, moves: MoveTally): Promise<StepResult> {
     const filter = this.#ports.filterOf(selector);
     return this.#changePage(
       cursor,
       (one, record) =>
         one.state === 'ready' && filter.matches(readMessage(record, one), one.redelivered, one.count + 1),
-      (queueAdmin, positions) => queueAdmin.move(cursor.queue, positions, to),
+      (queueAdmin, positions) => moves.move(queueAdmin, cursor.queue, positions, to),
     );
   }
 

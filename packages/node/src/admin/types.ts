@@ -1,5 +1,5 @@
 import type { ClockDone, QueueAdminDone, QueueView, SettingsLoss } from '@lockstep/api';
-import type { SettingsRevision } from '@lockstep/core';
+import type { ImportExcess, MoveExcess, SettingsRevision } from '@lockstep/core';
 
 import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
@@ -23,13 +23,15 @@ export type QueueAdminRequest =
       readonly to: string;
       readonly selector: string | null;
       readonly count: number | null;
+      readonly ignoreLimits?: boolean;
     }
   /**
    * Returns dead letters to their original queues. With a `queue`, these are the dead letters that are in that queue or
    * came from it. With null, they are all dead letters of `host`, or of the default host if `host` is absent.
    */
-  | { readonly type: 'retry'; readonly queue: string | null; readonly host?: string }
-  | MessageRequest
+  | { readonly type: 'retry'; readonly queue: string | null; readonly host?: string; readonly ignoreLimits?: boolean }
+  | (MessageRequest & { readonly type: 'retry-message' })
+  | (MessageRequest & { readonly type: 'delete-message' })
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
   /**
    * Deletes the queue with all its messages. `forced`: even if it has consumers. `ofRemovedHost`: refuse the deletion
@@ -48,6 +50,17 @@ export interface MessageRequest {
   readonly type: 'retry-message' | 'delete-message';
   readonly queue: string;
   readonly id: number;
+  readonly ignoreLimits?: boolean;
+}
+
+/** A request that moves messages. It leaves those for which their target has no room, unless it has `ignoreLimits`. */
+export type MoveRequest = Extract<QueueAdminRequest, { readonly type: 'move' | 'retry' | 'retry-message' }>;
+
+/** The messages of a `MoveRequest` that have not fitted into their targets so far: see `MoveTally`. */
+export interface SavedTally {
+  readonly messages: number;
+  /** The first of those targets. */
+  readonly queues: readonly MoveExcess[];
 }
 
 export interface QueueAdminRefusal {
@@ -93,6 +106,7 @@ export interface QueueAdminCursor {
   readonly through: number;
   /** Number of messages that may still be processed; null: any number. */
   readonly left: number | null;
+  readonly tally?: SavedTally;
 }
 
 /** The result of one step on the master. `next` is null if the request is complete. */
@@ -103,6 +117,8 @@ export type QueueAdminStep = (
       readonly next: QueueAdminCursor | null;
       /** Number of dead letters that a retry has left, because their origin is not at this broker. */
       readonly withoutOrigin?: number;
+      /** In the last step: the tally of the whole request. */
+      readonly tally?: SavedTally;
     }
   | QueueAdminRefusal
 ) & { readonly unknownQueue?: UnknownQueue };
@@ -171,7 +187,7 @@ export interface ImportBlock {
 
 export type ImportOutcome =
   /** `messages`: number of messages received so far. */
-  | { readonly done: true; readonly messages: number }
+  | { readonly done: true; readonly messages: number; readonly limits?: readonly ImportExcess[] }
   /**
    * `unknown`: either all messages were imported or none. All other reasons: none. `interrupted`: the client can start
    * again.

@@ -1,7 +1,7 @@
 import type { RemoteBacklogView } from '@lockstep/api';
-import { readMessage } from '@lockstep/core';
+import { forwardQueueIn, readMessage } from '@lockstep/core';
 import type { EndedSubscriptions, LinkOverflow, OversizedMessages, RemoteBacklog } from '@lockstep/core';
-import { defaultHost, hostOf, hostOption, isTopic, runInTurns } from '@lockstep/kernel';
+import { defaultHost, hostOf, hostOption, isTopic, plainName, runInTurns } from '@lockstep/kernel';
 
 import { countBacklogs, countTopicBacklogs } from './backlog-counts.ts';
 import { formatQuantity } from '../explain/wording.ts';
@@ -119,9 +119,18 @@ export class BacklogService {
     }
     // The number of topics and patterns that the broker wants durably, and whose kept messages it now gets.
     const topics = this.#links.handOverBacklog(broker, host);
-    if (topics > 0) return { done: true, topics };
+    if (topics > 0) return { done: true, topics, ...this.#warnOfDisplaced(forwardQueueIn(host, broker)) };
     const reason = `${describeGiven(broker, host)} wants no topic durably, so it would drop the messages: create its durable subscriptions or collecting queues first`;
     return { done: false, why: 'refused', reason };
+  }
+
+  /** The messages that the limit of a forward queue has destroyed are missing from a hand-over. */
+  #warnOfDisplaced(queue: string): { readonly warning?: string } {
+    const displaced = this.#node.broker.status.accountOf(queue)?.left.displaced ?? 0;
+    if (displaced === 0) return {};
+    return {
+      warning: `the limit of ${plainName(queue)} has so far destroyed ${formatQuantity(displaced, 'message')} for that broker`,
+    };
   }
 
   #discardOversized({ broker, host }: Target): DiscardOutcome {

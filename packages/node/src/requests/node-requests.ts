@@ -75,6 +75,11 @@ export class NodeRequests extends RequestRouter {
     valueAt('care', check.isQueueStepRequest),
     check.isQueueStep,
   );
+  /** Like `changeQueue`, for the requests that move messages. A master that knows it keeps to the limits of queues. */
+  readonly moveMessages: MasterRequest<[admin.QueueStepRequest], admin.QueueAdminStep> = this.toMaster(
+    valueAt('moveMessages', check.isQueueStepRequest),
+    check.isQueueStep,
+  );
   readonly measureQueue: MasterRequest<[admin.ContentsQuery], QueueContents> = this.toMaster(
     valueAt('measureQueue', check.isContentsQuery),
     check.isQueueContents,

@@ -21,6 +21,7 @@ import { parseSelector, Selector } from '@lockstep/core';
 import type {
   ComparisonQuery,
   LossForecast,
+  MoveExcess,
   QueueContents,
   QueueLoss,
   QueueStatus,
@@ -127,11 +128,20 @@ const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<u
   resume: withFields({ queue: isQueueName }),
   delete: withFields({ queue: isQueueName, forced: isFlag, ofRemovedHost: orAbsent(isFlag) }),
 };
+const tally = orAbsent(
+  withFields<admin.SavedTally>({
+    messages: isCount,
+    queues: arrayOf(
+      withFields<MoveExcess>({ queue: isText, messages: isCount, limit: isText, effect: isName, isFull: isFlag }),
+    ),
+  }),
+);
 const isCursor = withFields<admin.QueueAdminCursor>({
   queue: isText,
   from: isCount,
   through: isCount,
   left: orNull(isCount),
+  tally,
 });
 export const isQueueStepRequest: JsonCheck<admin.QueueStepRequest> = withFields<admin.QueueStepRequest>({
   order: (json): json is admin.QueueAdminRequest =>
@@ -146,6 +156,7 @@ export const isQueueStep: JsonCheck<admin.QueueAdminStep> = either(
     messages: isCount,
     next: orNull(isCursor),
     withoutOrigin: orAbsent(isCount),
+    tally,
     unknownQueue,
   }),
   withSomeFields<admin.QueueAdminStep & { done: false }>({

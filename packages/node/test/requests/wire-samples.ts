@@ -61,6 +61,13 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: `{"care":{"order":{"type":"move","queue":"/queue/q","to":"/queue/r","selector":"n = 1","count":2},"cursor":${cursor}}}`,
     reply: '{"done":true,"messages":2,"next":null}',
   },
+  moveMessages: {
+    to: 'master',
+    args: [{ order: { type: 'retry', queue: null }, cursor: { queue: '/queue/q', from: 1, through: 900, left: 2 } }],
+    request: `{"moveMessages":{"order":{"type":"retry","queue":null},"cursor":${cursor}}}`,
+    reply:
+      '{"done":true,"messages":2,"next":null,"tally":{"messages":1,"queues":[{"queue":"/queue/r","messages":1,"limit":"maxMessages: 2","effect":"destroys","isFull":true}]}}',
+  },
   measureQueue: {
     to: 'master',
     args: [{ queue: '/queue/q', through: 900 }],

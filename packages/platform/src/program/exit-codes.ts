@@ -1,5 +1,5 @@
 /** Exit codes of all commands. Scripts rely on them. */
-export const exitCodes = { fine: 0, failed: 1, usage: 2, unreachable: 3 } as const;
+export const exitCodes = { fine: 0, failed: 1, usage: 2, unreachable: 3, incomplete: 4 } as const;
 
 /**
  * A node exits at the latest this long after the request to stop. That is longer than it waits for slow consumers. An

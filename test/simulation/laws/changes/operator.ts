@@ -183,7 +183,14 @@ class Operator {
       if (purged <= queues.get(queue)!.purged) return void (timer = clock.setTimer(latecomerPollMs, watch));
       isSent = true;
       trace(`${operator} sends to ${queue} meanwhile`);
-      const move = { type: 'move', queue: waitingRoom, to: queue, selector: null, count: null } as const;
+      const move = {
+        type: 'move',
+        queue: waitingRoom,
+        to: queue,
+        selector: null,
+        count: null,
+        ignoreLimits: true,
+      } as const;
       void (hasOldLatecomer(step) ? master!.services.queueAdmin.carryOut(move) : sendEmpty(master!, queue));
     };
     let timer = clock.setTimer(latecomerPollMs, watch);

@@ -47,11 +47,11 @@ function askToHandOver(backlog: RemoteBacklogView): void {
   const broker = nameOf(backlog);
   openDialog({
     title: `Hand over what waits for broker ${broker}`,
-    text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones. Other messages stay here.',
+    text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones, and within their limits. Other messages stay here.',
     action: 'Hand over',
     carryOut: async () => {
-      await ask('POST', pathOf(backlog, '/hand-over'), {});
-      return `Broker ${broker} now gets the messages that it wants.`;
+      const { warning } = (await ask<Pick<QueueAdminDone, 'warning'>>('POST', pathOf(backlog, '/hand-over'), {})).value;
+      return `Broker ${broker} now gets the messages that it wants.${warning === undefined ? '' : ` Warning: ${warning}`}`;
     },
   });
 }

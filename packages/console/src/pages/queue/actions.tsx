@@ -7,6 +7,7 @@ import type {
   SubscriptionView,
 } from '@lockstep/admin/types';
 import { isDurableQueue } from '@lockstep/kernel';
+import type { JSX } from 'preact';
 
 import { ask } from '../../api/ask.ts';
 import type { Method } from '../../api/ask.ts';
@@ -31,6 +32,34 @@ async function order(method: Method, path: string, body: object = {}): Promise<n
   return (await request(method, path, body)).messages;
 }
 
+/**
+ * Sends a move or a retry with the choice of `LimitsChoice`. If messages have stayed, the dialog stays open with the
+ * reason, because a notice disappears.
+ */
+async function move(
+  path: string,
+  fields: FormData,
+  describe: (moved: number) => string,
+  body: object = {},
+): Promise<string> {
+  const query = fields.has('ignoreLimits') ? '?ignoreLimits=true' : '';
+  const { messages, stayed, warning } = (await ask<QueueAdminDone>('POST', path + query, body)).value;
+  if (stayed !== undefined) {
+    refreshAll();
+    throw new Error(`${describe(messages)}\n${warning}`);
+  }
+  if (warning !== undefined) notify(`Warning: ${warning}`);
+  return describe(messages);
+}
+
+function LimitsChoice(): JSX.Element {
+  return (
+    <label class="check">
+      <input type="checkbox" name="ignoreLimits" /> Ignore limits. A full queue may then destroy its oldest messages.
+    </label>
+  );
+}
+
 export function queuePath(queue: string): string {
   return `api/v1/queues/${encodeURIComponent(queue)}`;
 }
@@ -38,19 +67,25 @@ export function queuePath(queue: string): string {
 export function confirmRetryAll(): void {
   openDialog({
     title: 'Retry all dead letters',
-    text: `Every dead letter of this ${hasHosts() ? 'virtual host' : 'broker'} returns to its original queue and is delivered again.`,
+    text: `Every dead letter of this ${hasHosts() ? 'virtual host' : 'broker'} returns to its original queue and is delivered again, if that queue has room.`,
     action: 'Retry all',
-    carryOut: async () => `${countText(await order('POST', 'api/v1/retry'), 'dead letter')} moved back.`,
+    fields: <LimitsChoice />,
+    carryOut: (fields) => move('api/v1/retry', fields, (moved) => `${countText(moved, 'dead letter')} moved back.`),
   });
 }
 
 export function confirmRetry(queue: string): void {
   openDialog({
     title: `Retry dead letters of ${queue}`,
-    text: 'Dead letters in this queue, and dead letters that came from it, return to their original queues and are delivered again.',
+    text: 'Dead letters in this queue, and dead letters that came from it, return to their original queues and are delivered again. Those for which their queue has no room stay.',
     action: 'Retry',
-    carryOut: async () =>
-      `${countText(await order('POST', `${queuePath(queue)}/retry`), 'dead letter')} of ${queue} moved back.`,
+    fields: <LimitsChoice />,
+    carryOut: (fields) =>
+      move(
+        `${queuePath(queue)}/retry`,
+        fields,
+        (moved) => `${countText(moved, 'dead letter')} of ${queue} moved back.`,
+      ),
   });
 }
 
@@ -58,12 +93,11 @@ export function confirmRetryMessage(queue: string, { id, deadLetter }: MessageVi
   const origin = deadLetter?.originalDestination;
   openDialog({
     title: `Retry message ${id}`,
-    text: `This dead letter returns to ${origin} and is delivered again.`,
+    text: `This dead letter returns to ${origin} and is delivered again, if that queue has room.`,
     action: 'Retry',
-    carryOut: async () => {
-      await order('POST', `${queuePath(queue)}/messages/${id}/retry`);
-      return `Message ${id} moved back to ${origin}.`;
-    },
+    fields: <LimitsChoice />,
+    carryOut: (fields) =>
+      move(`${queuePath(queue)}/messages/${id}/retry`, fields, () => `Message ${id} moved back to ${origin}.`),
   });
 }
 
@@ -107,7 +141,7 @@ export function confirmPurge({ name }: QueueAdminView): void {
 export function confirmMove({ name }: QueueAdminView): void {
   openDialog({
     title: `Move messages of ${name}`,
-    text: 'Messages keep their id, order, priority and headers. A dead letter becomes an ordinary message: it loses its reason and its original queue, so it can no longer be retried. Unacknowledged messages stay here. The limits of the target apply, and can displace its messages.',
+    text: 'Messages keep their id, order, priority and headers. A dead letter becomes an ordinary message: it loses its reason and its original queue, so it can no longer be retried. Unacknowledged messages stay here, and so do those for which the target has no room.',
     action: 'Move',
     fields: (
       <>
@@ -123,14 +157,15 @@ export function confirmMove({ name }: QueueAdminView): void {
         <Field label="At most" hint="Moves the oldest messages first. Empty: all.">
           <input name="count" type="number" min="1" />
         </Field>
+        <LimitsChoice />
       </>
     ),
-    carryOut: async (fields) => {
+    carryOut: (fields) => {
       const to = fieldText(fields, 'to');
       const selector = fieldText(fields, 'selector') || null;
       const count = Number(fieldText(fields, 'count')) || null;
-      const moved = await order('POST', `${queuePath(name)}/move`, { to, selector, count });
-      return `${countText(moved, 'message')} moved from ${name} to ${to}.`;
+      const describe = (moved: number): string => `${countText(moved, 'message')} moved from ${name} to ${to}.`;
+      return move(`${queuePath(name)}/move`, fields, describe, { to, selector, count });
     },
   });
 }

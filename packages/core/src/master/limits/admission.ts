@@ -4,6 +4,7 @@ import type { DestinationNames } from '../../model/commands/destination-names.ts
 import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
 import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
 import type { Declaration } from '../../model/declarations.ts';
+import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
 import { badDestination, hostClosed, hostFull, storeFull, tooLarge, witnessLimit } from '../../model/refusals.ts';
@@ -250,6 +251,13 @@ export class CostAdmission {
     if (isLimited && removesOldest(this.#options.policyOf(destination)))
       cost.passing = new Map([[destination, { messages: 1, bytes: size }]]);
     this.#noteWritten(cost);
+    this.reservations.add(cost, lastCommand);
+  }
+
+  /** Reserves room under the limits of these queues, for messages that the next proposal moves there. */
+  reserveInQueues(amounts: QueueAmounts): void {
+    const cost = this.newCost();
+    cost.queues = amounts;
     this.reservations.add(cost, lastCommand);
   }
 

@@ -16,7 +16,7 @@ export const lastCommand: number = Infinity;
  */
 export class Reservations {
   readonly costs: CostAccount = new CostAccount();
-  /** The messages in flight for each queue that keeps new messages out when it is full. */
+  /** The messages in flight for each queue that keeps new messages out when it is full, and all moved ones. */
   readonly queues: QueueAmounts = new Map();
   /**
    * The messages in flight that `ForwardLimits` counts: for forward queues, and from links for queues that drop old

@@ -300,7 +300,8 @@ export class AliasForwarder {
       if (isSelected) chosen.push(position);
       next = position + 1;
     }
-    const moved = this.#admin.move(name, chosen, target);
+    // These messages were sent to the target under its other name, so they displace old ones like any SEND.
+    const moved = this.#admin.move(name, chosen, target, { ignoresLimits: true });
     // The move waits for a settlement in flight only while the queue has no consumers. A new consumer could otherwise
     // keep it waiting with one settlement after another.
     const awaitsSettlement = isSettling && proposer.position > this.#context.state.applied && !this.#hasClients(name);

@@ -22,6 +22,8 @@ import { importTargetOf, MessageImport } from '../recovery/message-import.ts';
 import { hostRemovedCommand, settingsCommand } from '../../state/settings-history.ts';
 import type { SettingsRevision } from '../../state/settings-history.ts';
 import type { MasterContext } from '../master-context.ts';
+import { MoveTarget } from './move-target.ts';
+import type { MoveExcess, MoveOptions } from './move-target.ts';
 import type { OperatorAction } from '../../model/branches.ts';
 import { writeBranchDecision } from '../../model/commands/branches.ts';
 
@@ -50,6 +52,11 @@ export interface ProposedAdminWork {
   readonly messages: number;
   /** 0: nothing had to be proposed. */
   readonly through: LogPosition | 0;
+}
+
+export interface ProposedMove extends ProposedAdminWork {
+  /** The targets that lack room for some of their messages. */
+  readonly excess: readonly MoveExcess[];
 }
 
 /** The messages of a queue up to a position of the log: what a purge or a deletion would destroy. */
@@ -249,27 +256,36 @@ export class QueueAdmin {
 
   /**
    * Moves messages to another queue, or (null) moves dead letters back to their original queues. Their delivery counts
-   * restart. Messages whose target no longer exists stay.
+   * restart. Messages stay if their target no longer exists, or has no room for them (`MoveTarget`).
    */
-  move(queue: string, positions: readonly number[], to: string | null): ProposedAdminWork | null {
+  move(queue: string, positions: readonly number[], to: string | null, options: MoveOptions = {}): ProposedMove | null {
+    const { state, dispatcher, limits, names } = this.#context;
+    const source = state.queues.get(queue);
     const settling: number[] = [];
-    const targets = new Map<string, number[]>();
+    const targets = new Map<string, MoveTarget>();
     for (const position of positions) {
-      const list = this.#context.state.queues.get(queue)?.list;
-      if (list?.find(position) !== true) continue;
+      // A superseded message would not arrive: it is about to be removed.
+      if (source?.list.find(position) !== true || source.keys?.superseded.has(position) === true) continue;
+      const { size, deadLetter } = source.list;
+      if (dispatcher.findHolder(source.list).state !== 'ready') continue;
       // Without `to`, a message that is not a dead letter has its own queue as its target, and so stays.
-      const target = to ?? list.deadLetter?.originalDestination ?? queue;
-      const isGone = to === null ? isOriginGone(this.#context.state, target) : isQueueGone(this.#context.state, target);
-      if (target === queue || isGone || !this.#context.dispatcher.startSettlement(null, queue, position)) continue;
+      const name = to ?? deadLetter?.originalDestination ?? queue;
+      if (name === queue || (to === null ? isOriginGone(state, name) : isQueueGone(state, name))) continue;
+      const target = targets.getOrInsertComputed(name, () => new MoveTarget(this.#context, name, options));
+      if (!target.admits(size) || !dispatcher.startSettlement(null, queue, position)) continue;
       settling.push(position);
-      targets.getOrInsert(target, []).push(position);
+      target.add(position, size);
     }
-    const commands = [...targets].map(([target, moved]) => {
+    const receiving = [...targets].filter(([, target]) => target.positions.length > 0);
+    const commands = receiving.map(([name, target]) => {
       const out = new ByteWriter(0);
-      writeMoveMessages(out, this.#context.names.bytesOf(queue), this.#context.names.bytesOf(target), moved);
+      writeMoveMessages(out, names.bytesOf(queue), names.bytesOf(name), target.positions);
       return out;
     });
-    return this.#propose(queue, settling, commands);
+    // Until the move is applied, neither a SEND nor another move may take the same room.
+    if (settling.length > 0) limits.reserveInQueues(new Map(receiving.map(([name, { added }]) => [name, added])));
+    const proposed = this.#propose(queue, settling, commands);
+    return proposed && { ...proposed, excess: [...targets.values()].flatMap(({ excess }) => excess ?? []) };
   }
 
   /**

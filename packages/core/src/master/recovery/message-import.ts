@@ -1,4 +1,4 @@
-import { isScheduleQueue, isRetainedQueue } from '@lockstep/kernel';
+import { isScheduleQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ImportWriter } from '../../model/commands/import-writer.ts';
@@ -7,9 +7,11 @@ import { offsetJumpCommand, streamLossCommand } from '../../model/commands/strea
 import { deadLetterBytesOf } from '../../model/dead-letter-reason.ts';
 import type { Binding, Declaration, DurableClaim } from '../../model/declarations.ts';
 import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
 import { finalOrder, toRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, PendingSchedule, ReconciliationOrder } from '../../model/recovery.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
+import { isScheduleMessage } from '../../schedule/schedule.ts';
 import {
   declarationBytesOf,
   importedHeapBytesOf,
@@ -20,9 +22,13 @@ import {
 } from '../../state/limits/costs.ts';
 import { boundQueues } from '../../state/messages/enqueue-message.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
+import { sizeLimitOf } from '../limits/size-limit.ts';
+import type { SizeLimit } from '../limits/size-limit.ts';
 import type { MasterContext } from '../master-context.ts';
 import { describeQueue } from './describe-for-comparison.ts';
 import type { QueueFacts } from './describe-for-comparison.ts';
+import { findImportExcess } from './import-excess.ts';
+import type { ImportedSize, ImportExcess } from './import-excess.ts';
 
 /** A queue with its binding to topics. */
 export interface ImportedBinding extends Binding {
@@ -59,6 +65,7 @@ export interface ImportTarget {
   readonly route: (message: ImportedMessage) => readonly string[] | null;
   /** What the queue can take without destroying a message. */
   readonly roomOf: (queue: string) => Pick<QueueFacts, 'roomMessages' | 'roomBytes' | 'lastPosition'>;
+  readonly limitOf: (queue: string) => SizeLimit;
 }
 
 export function importTargetOf(context: MasterContext): ImportTarget {
@@ -82,6 +89,7 @@ export function importTargetOf(context: MasterContext): ImportTarget {
       return route === null ? [] : boundQueues(state, route);
     },
     roomOf: (queue) => describeQueue(context, queue, 0),
+    limitOf: (queue) => sizeLimitOf(state, options, queue),
   };
 }
 
@@ -128,6 +136,10 @@ export class MessageImport {
   #heapBytes = 0;
   /** The queue of each message. */
   readonly #queues: string[] = [];
+  /** The numbers of the messages that do not enter that queue now: schedules, and those for linked brokers. */
+  readonly #unqueued = new Set<number>();
+  /** The topic of each durable subscription of the import, which may not be declared yet. */
+  readonly #topics = new Map<string, string>();
   /** The numbers of the messages that `end` leaves out. */
   #omitted: readonly number[] = [];
   /** Whether the messages are those of another broker; null: it is not decided yet. */
@@ -188,6 +200,8 @@ export class MessageImport {
     const position = this.#separateOffsets() ? this.#target.propose([this.#command]) : null;
     if (position === null) return 'later';
     this.#command = null;
+    if (message.forLinks !== undefined || isScheduleMessage(message.queue, message.attributes))
+      this.#unqueued.add(this.#queues.length);
     // Consecutive messages of a queue share one string for its name, which saves memory.
     const before = this.#queues.at(-1);
     this.#queues.push(before === message.queue ? before : message.queue);
@@ -218,6 +232,8 @@ export class MessageImport {
     const missing = this.#findMissing(wanted);
     if (typeof missing === 'string') return missing;
     this.#wanted.push(wanted);
+    if (!isStream(wanted) && isTopicBacklog(wanted.queue) && !isRetainedQueue(wanted.queue))
+      this.#topics.set(wanted.queue, splitComposite(wanted.topic)[0]!);
     for (const declaration of missing) this.#heapBytes += declarationBytesOf(declaration);
     return null;
   }
@@ -307,6 +323,27 @@ export class MessageImport {
       if (room.roomMessages < 0 || room.roomBytes < 0) omitted.push(i);
     }
     this.#omitted = omitted;
+  }
+
+  /** Returns what the limits of the queues will take. Call it after `protect`, and before the import has ended. */
+  findExcess(): readonly ImportExcess[] {
+    const { state, limitOf } = this.#target;
+    // A subscription has the policy of its topic.
+    const ownerOf = (queue: string): string =>
+      state.declarations.keeps(queue) ? queue : (this.#topics.get(queue) ?? queue);
+    return findImportExcess(
+      state,
+      (queue) => limitOf(ownerOf(queue)),
+      () => this.#listSizes(),
+    );
+  }
+
+  *#listSizes(): Generator<ImportedSize, void> {
+    const omitted = new Set(this.#omitted);
+    for (const [i, { size }] of this.#target.state.transactions.unsequenced.entries()) {
+      const queue = this.#queues[i];
+      if (queue !== undefined && !this.#unqueued.has(i)) yield { queue, size, isOmitted: omitted.has(i) };
+    }
   }
 
   /** The number of messages that `protect` leaves out. */

@@ -1,6 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
+import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
 import { returnedFlag, sharedFlag } from './message-chunk.ts';
 import type { MessageStore } from './message-store.ts';
 import type { QueuePlace } from '../links/replicated-link-state.ts';
@@ -28,6 +29,7 @@ export class PendingCopies {
   /** By position, oldest first. */
   readonly #byPosition = new Map<number, PendingCopy[]>();
   readonly #byQueue = new Map<string, number>();
+  readonly #bytesByQueue = new Map<string, number>();
   #size = 0;
 
   constructor(messages: MessageStore) {
@@ -41,6 +43,10 @@ export class PendingCopies {
   /** Number of messages that wait for that queue. */
   countFor(queue: string): number {
     return this.#byQueue.get(queue) ?? 0;
+  }
+
+  amountFor(queue: string): MessageAmount {
+    return { messages: this.countFor(queue), bytes: this.#bytesByQueue.get(queue) ?? 0 };
   }
 
   get countsByQueue(): ReadonlyMap<string, number> {
@@ -104,6 +110,8 @@ export class PendingCopies {
     assert(count >= 0, 'more copies leave a queue than have waited for it');
     if (count === 0) this.#byQueue.delete(queue);
     else this.#byQueue.set(queue, count);
+    if (count === 0) this.#bytesByQueue.delete(queue);
+    else this.#bytesByQueue.set(queue, (this.#bytesByQueue.get(queue) ?? 0) + change * size);
     this.#size += change;
   }
 }
