@@ -154,6 +154,20 @@ export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | 
   );
 }
 
+/** Like `listQuery`, for connections. */
+export const connectionListQuery: z.ZodType<ListQuery | null> = inputOf({
+  ...pageKeys('connections'),
+  ended: matchingKey(
+    'true',
+    (given) => given === 'true',
+    '`true` lists instead the producers whose connections have ended in the last seconds',
+  ).optional(),
+}).transform((values) =>
+  Object.keys(values).length === 0
+    ? null
+    : { ...toListQuery('connections', values), ...(values.ended !== undefined && { ended: true }) },
+);
+
 /** Like `listQuery`, for queues. Their policies cost a search for each row, so a request must ask for them. */
 export const queueListQuery: z.ZodType<{ readonly page: ListQuery; readonly hasPolicies: boolean } | null> = inputOf({
   ...pageKeys('queues'),

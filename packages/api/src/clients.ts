@@ -33,6 +33,14 @@ const activity = {
     .array(z.object({ destination: z.string(), perSecond: rate('Messages') }))
     .exactOptional()
     .describe('Up to 10 destinations to which the client sends, the busiest first'),
+  waitsFor: z
+    .array(z.string())
+    .exactOptional()
+    .describe('Up to 10 destinations for which its SENDs wait; absent: none'),
+  isEnded: z
+    .boolean()
+    .exactOptional()
+    .describe('With `ended=true`: the row adds up the ended connections of one user and machine'),
 };
 
 /** What a connection does. */

@@ -36,7 +36,8 @@ export function subjectsOf(alarm: Named, plainHost: string): readonly AlarmSubje
   if (code === 'host-connections-full') return [{ text: 'connections', host, hash: '#/connections' }];
   const names = [...(about !== null && kindOf(about) !== null ? [about] : []), ...queues.map(({ name }) => name)];
   const subjects = names.map((name) => destinationOf(name, plainHost));
-  if (connection !== undefined) subjects.push({ text: 'its consumer', host, hash: connectionHref(connection) });
+  const client = code === 'queue-full' ? 'a waiting producer' : 'its consumer';
+  if (connection !== undefined) subjects.push({ text: client, host, hash: connectionHref(connection) });
   if (code.startsWith('xa-')) subjects.push({ text: 'XA branches', host: null, hash: '#/xa' });
   if (/^(?:link|broker)-/.test(code)) subjects.push({ text: 'Network', host: null, hash: '#/links' });
   if (/^(?:member|standby|disk|store)-/.test(code)) subjects.push({ text: 'Nodes', host: null, hash: '#/nodes' });

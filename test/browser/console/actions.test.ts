@@ -3,6 +3,8 @@ import t from 'tap';
 
 import { lockstep } from '../../harness/program-runs.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
+import { RawClient } from '../../harness/raw-client.ts';
+import { until } from '../../harness/until.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { createSampleData, send } from './sample-data.ts';
 
@@ -101,6 +103,32 @@ t.test('a move leaves what does not fit, unless the operator ignores the limit',
   await opened.press('Move');
   await page.getByText(/^Warning: 3 messages went beyond the limit .* destroys its oldest/).waitFor();
   t.equal(await depthOf('many'), 0);
+});
+
+t.test('a queue names the producer whose SENDs wait, and one that connects for each message', async (t) => {
+  await operate('policies', 'set', '/queue/flooded', 'maxMessages=2', '--yes');
+  const flooder = await RawClient.open(cluster.nodes[2]!.stompPort);
+  flooder.say(`CONNECT\naccept-version:1.2\nhost:h\nclient-id:flooder\n\n\0${send('/queue/flooded', 'x').repeat(9)}`);
+  await opened.go('queue/flooded');
+  await page.getByRole('row', { name: /flooder.*waits/ }).waitFor();
+  await page
+    .getByText(/Waiting to send: session .*client-id flooder/)
+    .first()
+    .waitFor();
+  await opened.go('connections?search=flooded');
+  await page.getByRole('row', { name: /flooder.*waits/ }).waitFor();
+  flooder.socket.destroy();
+
+  await opened.go('queue/small');
+  const row = page.getByRole('row', { name: /127.0.0.1 ended connections/ });
+  await until('the producer without a connection', async () => {
+    const once = await RawClient.connected(cluster.nodes[2]!.stompPort);
+    once.say(`${send('/queue/small', 'x')}DISCONNECT\nreceipt:bye\n\n\0`);
+    await once.receipt('bye');
+    once.socket.destroy();
+    return row.isVisible();
+  });
+  t.equal(await row.count(), 1);
 });
 
 t.test('a message sent from the topic page reaches the subscribers', async (t) => {

@@ -182,7 +182,10 @@ export function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(qu
 }
 
 function plainClientRow<Row extends object>(row: Row): Row {
-  if ('sendsTo' in row && Array.isArray(row.sendsTo)) return { ...row, sendsTo: row.sendsTo.map(plainClientRow) };
+  if ('sendsTo' in row && Array.isArray(row.sendsTo)) {
+    const waiting = 'waitsFor' in row && Array.isArray(row.waitsFor) ? { waitsFor: row.waitsFor.map(plainName) } : {};
+    return { ...row, sendsTo: row.sendsTo.map(plainClientRow), ...waiting };
+  }
   if ('destination' in row) return { ...row, destination: plainName(String(row.destination)) };
   return 'name' in row ? { ...row, name: plainName(String(row.name)) } : row;
 }

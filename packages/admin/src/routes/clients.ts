@@ -11,7 +11,7 @@ import {
 import type { Access } from '@lockstep/core';
 
 import { inSlices, streamList, missingMembersHeader } from '../answers.ts';
-import { listQuery, inputOf } from '../inputs.ts';
+import { connectionListQuery, listQuery, inputOf } from '../inputs.ts';
 import type { AdminNode, TypedServer } from '../typed-server.ts';
 import { createConnectionFilter, createSubscriptionFilter, watchesHost } from '../visible-clients.ts';
 import { sees, seesAll } from '../visible.ts';
@@ -63,7 +63,8 @@ async function createFilter(
 export function addClientRoutes(server: TypedServer): void {
   for (const kind of ['topics', 'subscriptions', 'connections'] as const) {
     const { summary, row } = lists[kind];
-    const schema = { summary, description, querystring: listQuery(kind), answers: { 200: listAnswer<object>(row) } };
+    const querystring = kind === 'connections' ? connectionListQuery : listQuery(kind);
+    const schema = { summary, description, querystring, answers: { 200: listAnswer<object>(row) } };
     server.get(`/api/v1/${kind}`, { schema }, async ({ query: listRequest, access, node }, reply) => {
       const isVisible = await createFilter(kind, node, access);
       const found = await (listRequest === null

@@ -28,7 +28,7 @@ const columns: readonly Column[] = [
   { title: 'transport', value: transportText },
   { title: 'stomp', value: ({ stompVersion }) => stompVersion },
   { title: 'age', value: ({ ageMs }) => ageMs, format: formatDuration },
-  { title: 'sends-to', value: ({ sendsTo }) => sendsTo?.[0]?.destination },
+  { title: 'sends-to', value: ({ sendsTo, waitsFor }) => waitsFor?.[0] ?? sendsTo?.[0]?.destination },
   { title: 'protocol', value: ({ protocol }) => protocol },
 ];
 

@@ -13,7 +13,7 @@ import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { route } from '../route.ts';
-import { clientColumn, rateColumn } from './client-columns.tsx';
+import { clientColumn, rateColumn, sendRateColumn } from './client-columns.tsx';
 
 function close({ id, client, unsettled }: ConnectionView): void {
   const held =
@@ -52,8 +52,8 @@ function findShown(connections: readonly ConnectionView[]): readonly ConnectionV
   return named === undefined ? connections.filter(isShown) : [named];
 }
 
-function isShown({ id, client, user, clientId = '', node, sendsTo = [] }: ConnectionView): boolean {
-  return isFound(id, client, user, clientId, node, ...sendsTo.map(({ destination }) => destination));
+function isShown({ id, client, user, clientId = '', node, sendsTo = [], waitsFor = [] }: ConnectionView): boolean {
+  return isFound(id, client, user, clientId, node, ...waitsFor, ...sendsTo.map(({ destination }) => destination));
 }
 
 const columns: readonly Column<ConnectionView>[] = [
@@ -78,7 +78,10 @@ const columns: readonly Column<ConnectionView>[] = [
     value: ({ ageMs }) => ageMs ?? null,
     cell: ({ ageMs }) => (ageMs === undefined ? '–' : durationText(ageMs)),
   },
-  rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
+  sendRateColumn(
+    ({ inPerSecond }) => inPerSecond,
+    ({ waitsFor }) => waitsFor !== undefined,
+  ),
   rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
   { key: 'subscriptions', title: 'Subs', isNumber: true, isMinor: true, value: ({ subscriptions }) => subscriptions },
   { key: 'unsettled', title: 'Unacked', isNumber: true, value: ({ unsettled }) => unsettled },

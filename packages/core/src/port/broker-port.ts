@@ -37,6 +37,8 @@ export interface SessionEndpoint {
   readonly groups: readonly string[];
   /** Output that the client has not accepted yet. */
   readonly unsentBytes: number;
+  /** For display: the destinations of the client's SENDs that wait. Absent: none ever do. */
+  readonly waitsFor?: readonly string[];
   /** Messages that the client has got and not settled. */
   readonly unacknowledged: number;
   readonly subscriptionCount: number;

@@ -37,6 +37,8 @@ export interface ClientServicePorts extends AskingNode {
   readonly pager: Pager;
   /** Connections of this node's clients. They and the `subscriptions` are read over several turns. */
   readonly connections: () => Iterable<LocalConnection>;
+  /** See `EndedProducers`. Absent: there are none. */
+  readonly endedProducers?: () => Iterable<LocalConnection>;
   readonly subscriptions: () => RowSource<SubscriptionDetails>;
   /** See `StatusReader.collectedTopics`. Absent: there are none. */
   readonly collectedTopics?: () => Iterable<string>;
@@ -60,7 +62,7 @@ interface RowTypes {
 interface ClientList<Row> extends RowDescription<Row> {
   readonly request: ClientListRequest<Row>;
   /** The rows of this node. */
-  readonly rows: () => RowSource<Row>;
+  readonly rows: (query: ListQuery) => RowSource<Row>;
   /** Combines the rows of all nodes. */
   readonly merge: (pages: readonly (readonly Row[])[]) => Steps<readonly Row[]>;
   /** Adds what the single nodes do not know to the combined rows. */
@@ -84,7 +86,7 @@ export class ClientService {
     this.#lists = {
       connections: this.#serveList({
         request: requests.listConnections,
-        rows: () => this.#connections(),
+        rows: ({ ended = false }) => this.#connections(ended),
         merge: joinPages,
         keyOf: ({ id }) => id,
         hostOf: ({ host = defaultHost }) => host,
@@ -118,6 +120,7 @@ export class ClientService {
     what: What,
     search: string = '',
     hosts?: readonly string[],
+    ended = false,
   ): Promise<NodeAnswers<RowTypes[What]>> {
     const { node, members } = this.#ports;
     const list = this.#lists[what];
@@ -125,7 +128,7 @@ export class ClientService {
     const asked = [{ id: node, alive: true }, ...others];
     const lists = await Promise.all(
       asked.map(async ({ id, alive }) =>
-        alive ? this.#readPages(id, list, { search, ...(hosts && { hosts }) }) : null,
+        alive ? this.#readPages(id, list, { search, ...(hosts && { hosts }), ...(ended && { ended }) }) : null,
       ),
     );
     const missing = asked.filter((_, i) => lists[i] === null).map(({ id }) => id);
@@ -150,7 +153,7 @@ export class ClientService {
     const list = this.#lists[what];
     // The figures of a topic must be added up over all nodes before the topic can be sorted.
     if (isVisible !== undefined || (what === 'topics' && query.sort !== 'name')) {
-      const { items, missing } = await this.all(what, query.search, query.hosts);
+      const { items, missing } = await this.all(what, query.search, query.hosts, query.ended);
       return { page: await this.#ports.pager.page(query, list, withCost(items, rowCost, isVisible)), missing };
     }
     const { items: pages, missing } = await list.request.collect(query);
@@ -229,13 +232,14 @@ export class ClientService {
   }
 
   #page<Row extends object>(list: ClientList<Row>, query: ListQuery): Promise<Page<Row>> {
-    return this.#ports.pager.page(query, list, list.rows());
+    return this.#ports.pager.page(query, list, list.rows(query));
   }
 
-  *#connections(): RowSource<ConnectionView> {
-    const { node, connections, subscriptions } = this.#ports;
+  *#connections(ended: boolean): RowSource<ConnectionView> {
+    const { node, subscriptions, endedProducers = () => [] } = this.#ports;
+    const connections = ended ? endedProducers : this.#ports.connections;
     const bySession = new Map<SessionId, { subscriptions: number; unsettled: number }>();
-    for (const one of subscriptions()) {
+    for (const one of ended ? [] : subscriptions()) {
       if (typeof one === 'number') {
         yield one;
         continue;

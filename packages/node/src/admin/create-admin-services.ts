@@ -6,6 +6,7 @@ import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { BackupService } from './backup-service.ts';
 import { ClockService } from './clock-service.ts';
 import { ClientService } from './client-service.ts';
+import type { ClientServicePorts } from './client-service.ts';
 import { ComparisonService } from './comparison-service.ts';
 import { EffectService } from './effect-service.ts';
 import { HostRemovals } from './host-removals.ts';
@@ -40,6 +41,18 @@ export interface AdminServices {
   close(): void;
 }
 
+function clientPortsOf({ options, broker, runner }: NodeParts) {
+  return {
+    connections: () => runner.sessions.connections(),
+    endedProducers: () => runner.sessions.endedProducers(),
+    subscriptions: () => broker.edge.eachSubscription(null),
+    collectedTopics: () => broker.status.collectedTopics(),
+    topicRates: () => runner.traffic.topicRates,
+    close: (session) => runner.sessions.close(session),
+    forgetLogins: (user) => options.access?.external?.forgetLogins(user),
+  } satisfies Partial<ClientServicePorts>;
+}
+
 /** Creates the services of a node. */
 export function createAdminServices(parts: NodeParts, linking: NodeLinking): AdminServices {
   const { options, log, broker, requests, runner, appliedSettings: applied } = parts;
@@ -61,15 +74,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     wake: () => runner.wake(),
     hasHost,
   };
-  const clients = new ClientService({
-    ...common,
-    connections: () => runner.sessions.connections(),
-    subscriptions: () => broker.edge.eachSubscription(null),
-    collectedTopics: () => broker.status.collectedTopics(),
-    topicRates: () => runner.traffic.topicRates,
-    close: (session) => runner.sessions.close(session),
-    forgetLogins: (user) => options.access?.external?.forgetLogins(user),
-  });
+  const clients = new ClientService({ ...common, ...clientPortsOf(parts) });
   const backups = new BackupService({
     ...common,
     id: options.broker,

@@ -22,6 +22,8 @@ export interface ListQuery {
   readonly prefixes?: readonly string[];
   /** For queues: also those that have been emptied (`StatusReader.recentQueueNames`). */
   readonly withEmptied?: boolean;
+  /** For connections: list the `EndedProducers` instead. A node of 0.11.0 lists its connections all the same. */
+  readonly ended?: boolean;
 }
 
 /** A query that this node answers itself. It is never sent to another node, so it can contain a function. */

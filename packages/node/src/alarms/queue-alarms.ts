@@ -72,7 +72,7 @@ export class QueueAlarms {
 
   async #update(): Promise<void> {
     const grown = await runInTurns(this.#ports.clock, this.#check());
-    await this.#stalled.nameConsumers();
+    await this.#stalled.nameClients();
     const stalled = this.#stalled.findings;
     const explained = new Set(stalled.map(({ about }) => about));
     this.#findings = [...stalled, ...grown.filter(({ about }) => !explained.has(about))];

@@ -24,7 +24,7 @@ const lastingMsMax = 30_000;
 const checkCost = 20_000;
 const ageCost = 5;
 const reasonsCost = 100;
-/** The nodes are asked for the names of this many consumers in one check. */
+/** The nodes are asked for the clients of this many queues in one check. */
 const namedMax = 20;
 /** A busy queue has these reasons at any moment, each time for other messages or consumers. */
 const passingCodes: ReadonlySet<Reason['code']> = new Set(['settling', 'consumer-joining']);
@@ -150,18 +150,21 @@ export class StalledQueues {
     this.#suspects = new Map(kept.map((suspect) => [suspect.name, suspect]));
   }
 
-  /** Adds the user and the `client-id` of a stuck consumer to its alarm. Only the consumer's node knows them. */
-  async nameConsumers(): Promise<void> {
+  /** Adds a stuck consumer, or the producers that wait for a full queue, to an alarm. Only their nodes know them. */
+  async nameClients(): Promise<void> {
     const { clock, explainer } = this.#ports;
-    const unnamed = [...this.#suspects.values()].filter((one) => one.clients === null && hasStuckConsumer(one));
-    for (const suspect of unnamed.slice(0, namedMax)) {
+    const suspects = [...this.#suspects.values()];
+    const unnamed = suspects.filter((one) => one.clients === null && hasStuckConsumer(one));
+    // Producers come and go, so the nodes are asked for them in every check.
+    const full = suspects.filter(({ findings }) => findings.some(({ code }) => code === 'queue-full'));
+    for (const suspect of [...unnamed, ...full].slice(0, namedMax)) {
       const views = (suspect.clients = await explainer.viewClients(suspect.name));
       this.#examine(suspect, clock.monotonicMs());
       const session = suspect.findings.find(({ connection }) => connection !== undefined)?.connection;
       const ofCulprit = views.map((view) => {
         return { ...view, subscriptions: view.subscriptions.filter((one) => one.session === session) };
       });
-      suspect.clients = session === undefined ? null : ofCulprit;
+      suspect.clients = session === undefined || !hasStuckConsumer(suspect) ? null : ofCulprit;
       await new Promise<void>((resolve) => clock.atNextTurn(resolve));
     }
   }
@@ -307,7 +310,7 @@ function queueAlarm(
   const { name } = queue;
   const oldestAgeMs = times.oldestDue?.ageMs ?? queue.oldestAgeMs;
   const age = oldestAgeMs === undefined ? '' : ` has messages from ${formatDuration(oldestAgeMs)} ago`;
-  const connection = alarm === 'consumer-stuck' ? sessionOf(reason) : null;
+  const connection = alarm === 'consumer-stuck' || alarm === 'queue-full' ? sessionOf(reason) : null;
   const first =
     alarm === 'consumer-stuck'
       ? 'restart that client or close its connection, and set `ackTimeout` in the policy'

@@ -4,6 +4,7 @@ import type { Clock, InputScheduler, SessionId } from '@lockstep/kernel';
 
 import { SessionOutbox } from '../runner/session-outbox.ts';
 import type { LocalConnection } from '../admin/client-service.ts';
+import { EndedProducers } from '../watch/ended-producers.ts';
 import type { Traffic } from '../watch/traffic.ts';
 
 /** The client of a session. */
@@ -31,12 +32,16 @@ export interface ClientSessionsOptions {
   readonly publishAdvisory: (event: AdvisoryEvent) => void;
 }
 
+/** Limits the destinations and the producers that are listed as waiting. */
+const waitingMax = 10;
+
 /** The sessions of this node's clients. */
 export class ClientSessions {
   readonly #options: ClientSessionsOptions;
   readonly #outboxes = new Map<SessionId, SessionOutbox>();
   /** Sessions that `closeAll` has not closed yet. */
   readonly #closing = new Set<SessionId>();
+  readonly #ended = new EndedProducers();
 
   constructor(options: ClientSessionsOptions) {
     this.#options = options;
@@ -57,6 +62,8 @@ export class ClientSessions {
     const outbox = this.#outboxes.get(session);
     if (outbox === undefined) return;
     this.#outboxes.delete(session);
+    if (outbox.traffic.hasReceived)
+      this.#ended.add(session, outbox.endpoint, outbox.traffic, this.#options.traffic.readRateTime());
     this.#options.onRemoved(outbox);
     this.#adviseConnection(session, outbox.endpoint, 'stopped');
   }
@@ -87,11 +94,26 @@ export class ClientSessions {
   *connections(): Generator<LocalConnection, void> {
     const time = this.#options.traffic.readRateTime();
     for (const { session, endpoint, traffic, sinceMs } of this.#outboxes.values()) {
-      const { client, user, groups, unsentBytes, protocol, clientId, host } = endpoint;
+      const { client, user, groups, unsentBytes, protocol, clientId, host, waitsFor = [] } = endpoint;
+      const waiting = waitsFor.length === 0 ? {} : { waitsFor: waitsFor.slice(0, waitingMax) };
       const ageMs = Math.round(this.#options.clock.monotonicMs() - sinceMs);
-      const activity = { ...protocol, ...(clientId ? { clientId } : {}), ageMs, ...traffic.rates(time) };
+      const activity = { ...protocol, ...(clientId ? { clientId } : {}), ageMs, ...traffic.rates(time), ...waiting };
       yield { session, host, client, user, groups, unsentBytes, activity };
     }
+  }
+
+  /** See `EndedProducers.list`. */
+  endedProducers(): readonly LocalConnection[] {
+    return this.#ended.list(this.#options.traffic.readRateTime());
+  }
+
+  /** Returns some of the sessions whose SENDs to the destination wait. */
+  waitingFor(destination: string): readonly SessionId[] {
+    const waiting = this.#outboxes.values().filter(({ endpoint }) => endpoint.waitsFor?.includes(destination) === true);
+    return waiting
+      .take(waitingMax)
+      .map(({ session }) => session)
+      .toArray();
   }
 
   addressOf(session: SessionId): string | null {

@@ -36,6 +36,7 @@ export function createExplainer(parts: NodeParts, links: AskableLinks, trendOf: 
     isStalled: () => runner.isStalled,
     memoryWait: () => runner.memory.waitReason,
     client: (session) => runner.sessions.client(session),
+    waitingFor: (destination) => runner.sessions.waitingFor(destination),
     leaseLeftMs: (member) => runner.masterService.leaseLeftMs(member),
     intake: () => ({
       storeBytes: broker.replica.storeBytes,

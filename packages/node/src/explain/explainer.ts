@@ -85,6 +85,8 @@ export interface ExplainerPorts {
   /** See `MemoryPressure.waitReason`. */
   readonly memoryWait: () => string | null;
   readonly client: (session: SessionId) => ClientFacts | null;
+  /** See `ClientSessions.waitingFor`. Absent: no producer waits. */
+  readonly waitingFor?: (destination: string) => readonly SessionId[];
   readonly leaseLeftMs: (node: string) => number | null;
   readonly intake: () => IntakeUsage;
   readonly links: AskableLinks;
@@ -322,7 +324,7 @@ export class Explainer {
     const similarName = queue.known ? null : this.#findSimilarName(name);
     const bytes = queue.depth === 0 ? expectedMessageBytes : Math.ceil(queue.bytes / queue.depth);
     const policy = this.#ports.policyOf(policyDestinationOf(name, queue.topic));
-    const limitReasons = queueLimitReasons(queue, policy);
+    const limitReasons = queueLimitReasons(queue, policy, input.nodes);
     const deadLetters = countsDeadLetters ? this.#ports.broker.status.deadLetters(name) : noDeadLetters;
     const deadLetterProblems = deadLetterReasons(queue, deadLetters);
     const { deadLetterQueue } = policy;
@@ -384,7 +386,11 @@ export class Explainer {
       .slice(0, subscriptionsMax);
     const pattern = isNamedTopic(destination) ? DestinationPattern.parse(destination) : undefined;
     const drops = this.#ports.topicDrops().filter(({ topic }) => topic === destination || pattern?.covers(topic));
-    return { ...this.#nodeView(), total: all.length, subscriptions, drops };
+    const producers = (this.#ports.waitingFor?.(destination) ?? []).map((session) => {
+      const { address = null, ...facts } = this.#ports.client(session) ?? {};
+      return { ...facts, session, client: address };
+    });
+    return { ...this.#nodeView(), total: all.length, subscriptions, drops, ...(producers.length > 0 && { producers }) };
   }
 
   /** This node's view without subscriptions. */

@@ -2,9 +2,13 @@ import { slavesLimit, witnessLimit } from '@lockstep/core';
 import { policyDestinationOf } from '@lockstep/core';
 import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedQuota } from '@lockstep/core';
 
+import { formatClient } from './consumer-text.ts';
 import type { IntakeUsage } from './explain-input.ts';
-import type { Reason } from './types.ts';
+import type { NodeClientsView, Reason } from './types.ts';
 import { formatByteCount } from './wording.ts';
+
+/** The number of waiting producers that a reason names. */
+const producersMax = 3;
 
 /** The code of the reason, and of the alarm, for a quota of the admission. */
 export function quotaCodeOf({
@@ -83,6 +87,7 @@ export function intakeReasons(intake: IntakeUsage, destination: string, messageB
 export function queueLimitReasons(
   queue: Pick<QueueDetails, 'depth' | 'bytes' | 'topic'> & Partial<Pick<QueueDetails, 'name' | 'dispatch'>>,
   { maxMessages, maxBytes, whenFull, countUnacknowledged, rejectsTopics }: DestinationPolicy,
+  nodes: readonly NodeClientsView[] = [],
 ): readonly Reason[] {
   const { name = 'the queue', topic, dispatch } = queue;
   // A slave does not know which messages consumers hold.
@@ -105,8 +110,12 @@ export function queueLimitReasons(
     whenFull === 'wait' && topic === null
       ? ' Without on-refusal:continue, a waiting SEND holds up the later frames of its connection.'
       : '';
-  const text = `${effect}: it holds ${held}${besides}.${later} Consume or purge messages, or raise the limit in its policy`;
-  return [{ code: 'queue-full', text, depth, bytes, whenFull }];
+  const waiting = nodes.flatMap(({ node, producers = [] }) => producers.map((one) => ({ ...one, node })));
+  const named =
+    waiting.slice(0, producersMax).map(formatClient).join(', ') + (waiting.length > producersMax ? ' and more' : '');
+  const senders = waiting.length === 0 ? '' : ` Waiting to send: ${named}.`;
+  const text = `${effect}: it holds ${held}${besides}.${senders}${later} Consume or purge messages, or raise the limit in its policy`;
+  return [{ code: 'queue-full', text, depth, bytes, whenFull, ...(waiting[0] && { session: waiting[0].session }) }];
 }
 
 /** Names the first of a topic's durable subscriptions and bound queues that refuses its messages. */

@@ -129,7 +129,11 @@ export interface NodeClientsView {
   readonly subscriptions: readonly NodeSubscription[];
   /** Messages of the topic that the node has dropped. */
   readonly drops: readonly TopicDropView[];
+  /** Some of its clients whose SENDs to the destination wait; absent: none. */
+  readonly producers?: readonly WaitingProducer[];
 }
+
+export type WaitingProducer = Pick<NodeSubscription, 'session' | 'client' | 'user' | 'clientId' | 'protocol'>;
 
 /** The subscriptions of some nodes. */
 export interface SubscriptionsInput {

@@ -62,6 +62,7 @@ import type {
   NodeClientsView,
   NodeSubscription,
   Reason,
+  WaitingProducer,
 } from '../explain/types.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type {
@@ -100,6 +101,7 @@ export const isListQuery: JsonCheck<ListQuery> = withFields<ListQuery>({
   prefixes: orAbsent(isTexts),
   hosts: orAbsent(isTexts),
   withEmptied: orAbsent(isFlag),
+  ended: orAbsent(isFlag),
 });
 
 export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
@@ -218,6 +220,7 @@ export const isConnection: JsonCheck<ConnectionView> = withSomeFields<Connection
   user: orNull(isText),
   groups: orAbsent(isTexts),
   sendsTo: orAbsent(isRates),
+  waitsFor: orAbsent(isTexts),
 });
 export const isSubscription: JsonCheck<SubscriptionView> = withSomeFields<SubscriptionView>({
   destination: isText,
@@ -389,6 +392,7 @@ export const isClientsView: JsonCheck<NodeClientsView> = withSomeFields<NodeClie
     withSomeFields<NodeSubscription>({ session: isText, unsentBytes: isNumber, ...waitingFields }),
   ),
   drops: arrayOf(isTopicDrop),
+  producers: orAbsent(arrayOf(withSomeFields<WaitingProducer>({ session: isText }))),
 });
 export const isDepartures: JsonCheck<Departures> = withFields({
   links: arrayOf(

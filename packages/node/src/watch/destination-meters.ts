@@ -33,6 +33,12 @@ export class DestinationMeters {
     this.#lastMeter?.count(time);
   }
 
+  /** Adds the recent counts of others. */
+  addAll(others: DestinationMeters, time: TrafficTime): void {
+    for (const [destination, meter] of others.#meters)
+      if (meter.recent(time) > 0) (this.#meters.get(destination) ?? this.#add(destination, time))?.add(meter, time);
+  }
+
   /** A quiet destination stays until another one needs its place. */
   get destinations(): readonly string[] {
     return [...this.#meters.keys()];

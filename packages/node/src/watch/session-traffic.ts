@@ -36,6 +36,17 @@ export class SessionTraffic {
     (this.#destinations ??= new DestinationMeters(countedMax)).count(destination, time);
   }
 
+  get hasReceived(): boolean {
+    return this.#received !== null;
+  }
+
+  /** Adds the messages that the client of another session has sent. */
+  addReceived(other: SessionTraffic, time: TrafficTime): void {
+    if (other.#received === null || other.#destinations === null) return;
+    (this.#received ??= new Meter()).add(other.#received, time);
+    (this.#destinations ??= new DestinationMeters(countedMax)).addAll(other.#destinations, time);
+  }
+
   countDelivered(time: TrafficTime): void {
     (this.#delivered ??= new Meter()).count(time);
   }

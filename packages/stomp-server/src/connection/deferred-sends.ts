@@ -72,6 +72,11 @@ export class DeferredSends {
     return this.#frames.size;
   }
 
+  /** The destinations of the waiting frames. */
+  get destinations(): Iterable<string> {
+    return this.#lanes.keys();
+  }
+
   /** Returns why the frame may not pass the waiting ones; null: it may. */
   findObstacle(frame: Frame): SendObstacle | null {
     if (this.#frames.size === 0) return null;

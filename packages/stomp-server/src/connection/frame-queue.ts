@@ -283,6 +283,13 @@ export class FrameQueue {
     return runProcessed;
   }
 
+  /** See `SessionEndpoint.waitsFor`. The short waits of a busy broker do not count. */
+  get waitsFor(): readonly string[] {
+    const first = this.#blockedTimer.reason === null ? null : this.#waitingFrames.first;
+    const ofFirst = first === null ? [] : this.#parts.session.destinationsOf(first);
+    return this.#deferred === null ? ofFirst : [...new Set([...this.#deferred.destinations, ...ofFirst])];
+  }
+
   /** Ends the wait of the next frame. */
   #endWait(): void {
     const { reason } = this.#blockedTimer;

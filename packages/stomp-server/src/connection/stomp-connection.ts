@@ -262,6 +262,10 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.transacting.branches;
   }
 
+  get waitsFor(): readonly string[] {
+    return this.#frameQueue.waitsFor;
+  }
+
   get unsentBytes(): number {
     return this.#output.unsentBytes;
   }

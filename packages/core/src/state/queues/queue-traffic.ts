@@ -50,6 +50,14 @@ export class Meter {
     this.#current++;
   }
 
+  /** Adds the counts of another meter. */
+  add(other: Meter, { span }: TrafficTime): void {
+    for (const meter of [this, other]) if (meter.#span !== span) meter.#startInterval(span);
+    this.total += other.total;
+    this.#current += other.#current;
+    this.#previous += other.#previous;
+  }
+
   /** The count of the last five seconds, with the part of the previous interval that lies within them. */
   recent({ span, elapsedPart }: TrafficTime): number {
     if (this.#span !== span) this.#startInterval(span);

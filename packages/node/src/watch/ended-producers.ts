@@ -1,0 +1,45 @@
+import type { SessionEndpoint, TrafficTime } from '@lockstep/core';
+import type { SessionId } from '@lockstep/kernel';
+
+import type { LocalConnection } from '../admin/client-service.ts';
+import { SessionTraffic } from './session-traffic.ts';
+
+/** Limits the producers that a node remembers. The one that has been silent longest makes room. */
+const producersMax = 200;
+
+interface EndedProducer extends Pick<LocalConnection, 'session' | 'client' | 'user'> {
+  readonly host: string;
+  readonly traffic: SessionTraffic;
+}
+
+/**
+ * Counts the recent messages of connections that have ended, so that operators find a program that connects for each
+ * message. Connections of one user from one machine count as one producer.
+ */
+export class EndedProducers {
+  readonly #producers = new Map<string, EndedProducer>();
+
+  add(session: SessionId, { client, user, host }: SessionEndpoint, sent: SessionTraffic, time: TrafficTime): void {
+    const machine = client.replace(/:\d+$/, '');
+    const key = JSON.stringify([machine, user, host]);
+    const producer = this.#producers.get(key) ?? {
+      session,
+      client: machine,
+      user,
+      host,
+      traffic: new SessionTraffic(),
+    };
+    producer.traffic.addReceived(sent, time);
+    this.#producers.delete(key);
+    this.#producers.set(key, producer);
+    if (this.#producers.size > producersMax) this.#producers.delete(this.#producers.keys().next().value!);
+  }
+
+  /** Lists those that have sent in the last seconds. `session` is the first of a producer's sessions. */
+  list(time: TrafficTime): readonly LocalConnection[] {
+    return [...this.#producers.values()].flatMap(({ traffic, ...producer }) => {
+      const rates = traffic.rates(time);
+      return rates.sendsTo.length === 0 ? [] : [{ ...producer, unsentBytes: 0, activity: { ...rates, isEnded: true } }];
+    });
+  }
+}
