@@ -188,6 +188,20 @@ t.test('a first message creates its queue, and is stored once if its answer is l
   t.equal(await depthOf('second'), 1);
 });
 
+t.test('a dialog that is closed and opened again at once appears', async (t) => {
+  await opened.go('queue/first');
+  for (const opener of ['.head .actions button', '.messages tbody button']) {
+    await page.locator(opener).first().click();
+    await dialog.waitFor();
+    await page.evaluate(`document.querySelector('dialog').dataset.old = 'yes';
+      document.querySelector('dialog').close();
+      document.querySelector('${opener}').click()`);
+    await t.resolves(page.locator('dialog[open]:not([data-old])').waitFor(), opener);
+    await page.keyboard.press('Escape');
+    await page.locator('dialog').waitFor({ state: 'detached' });
+  }
+});
+
 t.test('a new policy or permission belongs to the selected host', async (t) => {
   await fill('/queue/orders', 50);
   await fill('/queue/orders', 12, await connectToHost(node, 'ann', 'shop'));

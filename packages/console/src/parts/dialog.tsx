@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals';
+import { Fragment } from 'preact';
 import type { ComponentChildren, JSX, RefObject, TargetedMouseEvent } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 
@@ -42,8 +43,12 @@ export interface DialogOptions {
  * leaves the page.
  */
 export function showDialog(dialog: JSX.Element): void {
-  open.value = { dialog, place: currentPlace() };
+  // The key gives each dialog a state of its own. The browser reports a closed dialog late, so the previous one may
+  // still be there.
+  open.value = { dialog: <Fragment key={++shownCount}>{dialog}</Fragment>, place: currentPlace() };
 }
+
+let shownCount = 0;
 
 /** The open dialog, with the page on which it was opened. */
 const open = signal<{ readonly dialog: JSX.Element; readonly place: string } | null>(null);
@@ -55,7 +60,7 @@ function currentPlace(): string {
 
 /** Opens a dialog that asks for confirmation. */
 export function openDialog(options: DialogOptions): void {
-  showDialog(<ActionDialog key={options.title} {...options} />);
+  showDialog(<ActionDialog {...options} />);
 }
 
 /** Shows the open dialog, and closes it when the user leaves the page to which it belongs. */

@@ -38,7 +38,9 @@ export function Messages({
   /** Start positions of the pages up to the current one. */
   const [pages, setPages] = useState<readonly number[]>([0]);
   const [pageSize, setPageSize] = useState<number>(pageSizes[0]);
-  const [opened, setOpened] = useState<MessageView | null>(null);
+  /** `count` tells a dialog from the previous one, whose end the browser may report after this one has opened. */
+  const [opened, setOpened] = useState<{ readonly message: MessageView; readonly count: number } | null>(null);
+  const open = (message: MessageView): void => setOpened((before) => ({ message, count: (before?.count ?? 0) + 1 }));
   const path = `${queuePath(queue)}/messages?from=${pages.at(-1)}&limit=${pageSize}&bytes=${previewBytes}${since > 0 ? `&since=${since}` : ''}`;
   const resource = useResource<MessagesPage>(path, everyMs);
   const next = resource.value?.next ?? null;
@@ -74,7 +76,7 @@ export function Messages({
         {({ messages }) => (
           <Table
             label={`Messages in ${queue}`}
-            columns={columnsOf(setOpened)}
+            columns={columnsOf(open)}
             items={messages}
             idOf={({ id }) => id}
             none="There are no messages to show."
@@ -82,7 +84,13 @@ export function Messages({
         )}
       </Loaded>
       {opened !== null && (
-        <MessageDialog queue={queue} message={opened} mayManage={mayManage} onClose={() => setOpened(null)} />
+        <MessageDialog
+          key={opened.count}
+          queue={queue}
+          message={opened.message}
+          mayManage={mayManage}
+          onClose={() => setOpened((now) => (now === opened ? null : now))}
+        />
       )}
     </section>
   );
