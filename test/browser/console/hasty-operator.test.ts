@@ -188,6 +188,19 @@ t.test('a first message creates its queue, and is stored once if its answer is l
   t.equal(await depthOf('second'), 1);
 });
 
+t.test('the same body in a new dialog is a new message, also after a lost answer', async (t) => {
+  await opened.go('queue/again');
+  await opened.press('Send…');
+  await page.route('**/*again/messages', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await opened.press('Send');
+  await shows('the broker recognises a repetition');
+  await opened.press('Cancel');
+  t.match(await run('purge', 'again'), { stdout: /^1 message purged/ });
+  await opened.press('Send…');
+  await opened.confirm('Send');
+  t.equal(await depthOf('again'), 1);
+});
+
 t.test('a dialog that is closed and opened again at once appears', async (t) => {
   await opened.go('queue/first');
   for (const opener of ['.head .actions button', '.messages tbody button']) {

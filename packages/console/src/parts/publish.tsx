@@ -24,34 +24,35 @@ const unknownOutcomeStatus = 504;
 /** The headers with which a user can give the duplicate id. */
 const duplicateIdHeaders = ['duplicate-id', '_AMQ_DUPL_ID'];
 
-/** The last message that the broker has not confirmed. If the user sends it again, it keeps its duplicate id. */
-let unconfirmed: { readonly content: string; readonly id: string } | null = null;
+/**
+ * The duplicate ids of one dialog, by the contents of its messages. A message that is sent again from the same dialog is
+ * a repetition. In another dialog, it is a new message.
+ */
+type DuplicateIds = Map<string, string>;
 
-function duplicateIdOf(content: string): string {
-  if (unconfirmed?.content !== content) {
-    // `randomUUID` does not exist in a page without HTTPS.
-    const random = Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36));
-    unconfirmed = { content, id: `console-${random.join('-')}` };
-  }
-  return unconfirmed.id;
+function duplicateIdOf(ids: DuplicateIds, content: string): string {
+  // `randomUUID` does not exist in a page without HTTPS.
+  const random = Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36));
+  const id = ids.get(content) ?? `console-${random.join('-')}`;
+  ids.set(content, id);
+  return id;
 }
 
-async function send(destination: string, fields: FormData): Promise<string> {
+async function send(destination: string, fields: FormData, ids: DuplicateIds): Promise<string> {
   // Not trimmed, because surrounding blanks belong to the body.
   const body = fields.get('body') as string;
   const given = parseHeaderLines(fieldText(fields, 'headers'));
   const headers = duplicateIdHeaders.some((name) => name in given)
     ? given
-    : { ...given, 'duplicate-id': duplicateIdOf(JSON.stringify([destination, given, body])) };
+    : { ...given, 'duplicate-id': duplicateIdOf(ids, JSON.stringify([destination, given, body])) };
   const kind = isNamedTopic(destination) ? 'topics' : 'queues';
   try {
     await ask('POST', `api/v1/${kind}/${encodeURIComponent(destination)}/messages`, { headers, body });
   } catch (error) {
     if (!(error instanceof ApiError) || ![0, unknownOutcomeStatus].includes(error.status)) throw error;
-    const advice = 'send the message again without a change: the broker recognises a repetition';
+    const advice = 'send the message again from this dialog, without a change: the broker recognises a repetition';
     throw new Error(`${error.message}\n${advice}`, { cause: error });
   }
-  unconfirmed = null;
   return `The message was sent to ${destination}.`;
 }
 
@@ -70,16 +71,18 @@ function MessageFields(): JSX.Element {
 
 /** Sends one message to a queue or a topic. */
 export function publish(destination: string): void {
+  const ids: DuplicateIds = new Map();
   openDialog({
     title: `Send a message to ${destination}`,
     action: 'Send',
     fields: <MessageFields />,
-    carryOut: (fields) => send(destination, fields),
+    carryOut: (fields) => send(destination, fields, ids),
   });
 }
 
 /** Sends one message to a queue that the user names, and that need not exist. */
 export function publishToAnyQueue(): void {
+  const ids: DuplicateIds = new Map();
   openDialog({
     title: 'Send a message',
     action: 'Send',
@@ -91,6 +94,6 @@ export function publishToAnyQueue(): void {
         <MessageFields />
       </>
     ),
-    carryOut: (fields) => send(withDefaultKind('queue', fieldText(fields, 'queue')), fields),
+    carryOut: (fields) => send(withDefaultKind('queue', fieldText(fields, 'queue')), fields, ids),
   });
 }
