@@ -86,7 +86,11 @@ export async function logIn(login: string, passcode: string): Promise<void> {
   location.reload();
 }
 
+/** A user who logs out is about to leave, and must learn soon that it has failed. */
+const logOutMsMax = 5000;
+
+/** @throws ApiError if the session may still be open */
 export async function logOut(): Promise<void> {
-  await ask('DELETE', 'api/v1/session');
+  await ask('DELETE', 'api/v1/session', undefined, logOutMsMax);
   location.reload();
 }

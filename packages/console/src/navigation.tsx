@@ -116,15 +116,27 @@ function NodeLine(): JSX.Element | null {
 
 /** Shows the user; nothing if no login is required. */
 function User(): JSX.Element | null {
+  const [failure, setFailure] = useState<string | null>(null);
   const user = session.value?.user ?? null;
   if (user === null) return null;
   return (
-    <div class="user">
-      <span title={user}>{user}</span>
-      <button type="button" onClick={() => void logOut()}>
-        Log out
-      </button>
-    </div>
+    <>
+      {' '}
+      <div class="user">
+        <span title={user}>{user}</span>
+        <button
+          type="button"
+          onClick={() => void logOut().catch((error: unknown) => setFailure((error as Error).message))}
+        >
+          Log out
+        </button>
+      </div>
+      {failure !== null && (
+        <p class="failure" role="alert">
+          You are still logged in: {failure}. Try again.
+        </p>
+      )}
+    </>
   );
 }
 

@@ -85,10 +85,14 @@ t.test('a user can log in and out, and sees only the buttons that the permission
   await client.close();
   t.equal(await page.getByRole('link', { name: /^(Users|Permissions|Policies|Revisions)$/ }).count(), 0);
 
+  await page.route('**/api/v1/session', (route) => route.abort());
+  await opened.press('Log out');
+  await page.getByRole('alert').getByText('You are still logged in: this node does not answer').waitFor();
+  await page.unroute('**/api/v1/session');
   await opened.press('Log out');
   await page.getByLabel('Passcode').waitFor();
   // The node ends the event stream with the session, which may be before the page has reloaded.
-  const refused = opened.browserErrors.filter((text) => !/status of 40[13]|INCOMPLETE_CHUNKED/.test(text));
+  const refused = opened.browserErrors.filter((text) => !/status of 40[13]|INCOMPLETE_CHUNKED|ERR_FAILED/.test(text));
   t.same(refused, [], 'the only errors are about refused requests');
 });
 
