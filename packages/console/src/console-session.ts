@@ -16,9 +16,10 @@ export const session: ReadonlySignal<AdminSession | null> = known;
 
 /** Requests the session until the node answers. */
 export async function openSession(): Promise<AdminSession> {
+  let hadUser = false;
   // The node ends a session when it expires, the process ends or the passcode changes. Then the page reloads.
   whenLoggedOut(() => {
-    sessionStorage.setItem(endedKey, 'true');
+    sessionStorage.setItem(endedKey, hadUser ? 'ended' : 'required');
     location.reload();
   });
   // Somebody has changed the user's permissions, or the virtual hosts. The pages follow.
@@ -29,6 +30,7 @@ export async function openSession(): Promise<AdminSession> {
     try {
       const { value } = await ask<AdminSession>('GET', 'api/v1/session');
       known.value = value;
+      hadUser = value.user !== null;
       return value;
     } catch {
       await new Promise((resolve) => setTimeout(resolve, 1000));
@@ -74,9 +76,11 @@ export function useActions(destination: string): readonly DestinationAction[] {
   return useResource<readonly DestinationAction[]>(path, 10_000).value ?? [];
 }
 
-/** Whether the node has ended the session of this tab. */
-export function hasSessionEnded(): boolean {
-  return sessionStorage.getItem(endedKey) !== null;
+/** Why this tab has left its page for the login; null: it has begun there. */
+export function explainLogin(): string | null {
+  const cause = sessionStorage.getItem(endedKey);
+  if (cause === 'required') return 'The broker now has users, so you must log in.';
+  return cause === null ? null : 'Your session has ended. Log in, and repeat an action that was not confirmed.';
 }
 
 /** @throws ApiError with the reason of a refusal */

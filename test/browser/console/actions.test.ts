@@ -172,8 +172,19 @@ t.test('the console can transfer mastership, remove a node and add a node', asyn
   await page.getByRole('button', { name: 'Remove… z' }).waitFor();
 });
 
+t.test('the first user ends no session, but makes the login necessary', async (t) => {
+  await opened.go('users');
+  await opened.press('Add a user…');
+  await page.getByLabel('Name', { exact: true }).fill('first');
+  await page.locator('[name=password]').fill('a long password');
+  await opened.press('Show the effect');
+  await page.getByRole('button', { name: 'Save', disabled: false }).click();
+  await page.getByLabel('Passcode').waitFor();
+  t.equal(await page.locator('.login .warn').innerText(), 'The broker now has users, so you must log in.');
+});
+
 t.test('the browser reported no errors during the actions', async (t) => {
   // During a change of master, the broker may refuse requests, and the browser reports that.
-  const own = opened.browserErrors.filter((text) => !/status of (404|409|503)/.test(text));
+  const own = opened.browserErrors.filter((text) => !/status of (401|404|409|503)|INCOMPLETE_CHUNKED/.test(text));
   t.same(own, []);
 });

@@ -3,12 +3,13 @@ import { useState } from 'preact/hooks';
 
 import { Field, fieldText } from '../parts/field.tsx';
 import { Sentence } from '../parts/sentence.tsx';
-import { hasSessionEnded, logIn, session } from '../console-session.ts';
+import { explainLogin, logIn, session } from '../console-session.ts';
 
 /** The login page. If the broker has users, it comes before all other pages. */
 export function Login(): JSX.Element {
   const [error, setError] = useState<string | null>(null);
   const [isBusy, setBusy] = useState(false);
+  const cause = explainLogin();
   const takesTokens = session.value?.tokens === true;
   const submit = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
@@ -24,9 +25,7 @@ export function Login(): JSX.Element {
   return (
     <main class="login">
       <h1>Lockstep</h1>
-      {hasSessionEnded() && (
-        <p class="warn">Your session has ended. Log in, and repeat an action that was not confirmed.</p>
-      )}
+      {cause !== null && <p class="warn">{cause}</p>}
       <form onSubmit={(event) => void submit(event)}>
         <Field label="User">
           <input name="login" required={!takesTokens} autocomplete="username" />
