@@ -31,6 +31,13 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
   await roleOf(next.id, 'master');
   await roleOf(master.id, 'unreachable');
 
+  const slave = next === own ? third : own;
+  await opened.go('nodes');
+  await opened.press(`Remove… ${slave.id}`);
+  await opened.press('Remove');
+  await opened.page.getByRole('alert').getByText('no majority of the voters would be running').waitFor();
+  await opened.press('Cancel');
+
   // The restarted node has seen neither the first master nor the election.
   cluster.revive(master);
   await cluster.settled();

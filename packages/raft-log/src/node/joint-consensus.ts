@@ -33,7 +33,7 @@ export class JointConsensus {
     if (!isIdle || !ownTermCommitted) return { reason: 'change-under-way' };
     const next = changeConfiguration(configuration.configuration, change);
     if (typeof next === 'string') return { reason: 'invalid', detail: next };
-    if (!this.#peers.couldDecide(next)) return { reason: 'no-quorum' };
+    if (!this.#peers.couldDecide(next)) return { reason: 'no-quorum-after-change' };
     const { demote = [] } = change;
     if (demote.length > 0) {
       if (!this.#isReady(next)) return { reason: 'not-caught-up' };

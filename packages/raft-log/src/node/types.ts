@@ -196,10 +196,7 @@ export interface MembershipChange {
   readonly level?: number;
 }
 
-/**
- * Why a membership change was refused, without any effect. `no-quorum` also means: too many of the remaining voters are
- * dead, silent or abstaining, so the change could be neither completed nor reverted.
- */
+/** Why a membership change was refused, without any effect. */
 export type ChangeRefusal =
   | ProposeRefusal
   /**
@@ -207,6 +204,8 @@ export type ChangeRefusal =
    * again soon.
    */
   | { readonly reason: 'change-under-way' }
+  /** Too many of the remaining voters are dead, silent or abstaining: the change could be neither completed nor reverted. */
+  | { readonly reason: 'no-quorum-after-change' }
   /** A change with `demote` promotes a member that has not caught up. */
   | { readonly reason: 'not-caught-up' }
   /** The change is invalid; `detail` says why, and names the members. */

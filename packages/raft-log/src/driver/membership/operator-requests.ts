@@ -334,6 +334,8 @@ function refusal(reason: string): MemberChangeResult {
 const busyTexts: Readonly<Record<string, string>> = {
   'change-under-way': 'another membership change is in progress',
   'no-quorum': 'the master has not heard from a majority recently',
+  'no-quorum-after-change':
+    'after this change, no majority of the voters would be running: first start or remove the nodes that `lockstep members` shows as down',
   'not-caught-up':
     'a standby member has not caught up, or the line between the sites is too slow: see `lockstep members`',
   transferring: 'mastership is being transferred',
