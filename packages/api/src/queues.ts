@@ -123,7 +123,15 @@ const messageSchema = z
       .record(z.string(), z.string())
       .describe('Headers as delivered; of repeated headers only the first, which is the effective one'),
     deadLetter: z
-      .object({ reason: z.string(), originalDestination: z.string(), error: z.string().optional() })
+      .object({
+        reason: z.string(),
+        originalDestination: z.string(),
+        error: z.string().optional(),
+        lacksOrigin: z
+          .literal(true)
+          .exactOptional()
+          .describe('No retry can return it: its queue is gone, or at another broker'),
+      })
       .nullable(),
     bodyBytes: countSchema('Length of the body'),
     body: z.string().exactOptional().describe('Requested part of the body, if the body is UTF-8'),

@@ -33,6 +33,8 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
 
   const slave = next === own ? third : own;
   await opened.go('nodes');
+  await opened.page.getByRole('button', { name: `Make master… ${slave.id}` }).waitFor();
+  t.equal(await opened.page.getByRole('button', { name: 'Make master…' }).count(), 1, 'not for the dead node');
   await opened.press(`Remove… ${slave.id}`);
   await opened.press('Remove');
   await opened.page.getByRole('alert').getByText('no majority of the voters would be running').waitFor();

@@ -300,6 +300,8 @@ t.test('a durable subscription with a subscriber is not called deleted', async (
   await fill('/topic/news', 1);
   await opened.go('subscriptions');
   await page.getByRole('link', { name: /reader/ }).click();
+  await page.getByRole('button', { name: 'Purge…' }).waitFor();
+  t.equal(await page.getByRole('button', { name: 'Send…' }).count(), 0);
   await opened.press('Delete…');
   await shows(/cannot be deleted: it would go on collecting \/topic\/news/);
   t.ok(await dialog.getByRole('button', { name: 'Delete' }).isDisabled());
@@ -311,6 +313,23 @@ t.test('a durable subscription with a subscriber is not called deleted', async (
   await subscriber.leave();
   await opened.press('Show the effect');
   t.match(await opened.confirm('Delete'), { warned: /subscription ends/, told: /is deleted\.$/ });
+});
+
+t.test('a dead letter of an ended subscription has no button to retry it', async (t) => {
+  const subscriber = await connectToHost(node, 'dee', '/', { 'client-id': 'gone' });
+  await subscriber.subscribe('/topic/late', { 'activemq.subscriptionName': 'reader', ack: 'client-individual' });
+  await producer.send('/topic/late', 'an orphan');
+  await subscriber.confirm('NACK', { id: (await subscriber.message('an orphan')).headers['ack']!, requeue: 'false' });
+  await subscriber.leave();
+  t.match(await run('delete', '/dsub/gone.reader'), { code: 0 });
+  await opened.go('queue/ActiveMQ.DLQ');
+  await page
+    .getByRole('row', { name: /an orphan/ })
+    .getByRole('button')
+    .click();
+  await dialog.getByRole('button', { name: 'Delete this message…' }).waitFor();
+  t.equal(await dialog.getByRole('button', { name: /Retry/ }).count(), 0);
+  await opened.press('Close');
 });
 
 t.test('the page of the API sends a request, and a change only after a question', async (t) => {

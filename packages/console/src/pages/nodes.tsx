@@ -65,9 +65,11 @@ export function Nodes(): JSX.Element {
         <h1>Nodes</h1>
         {administers() && (
           <div class="actions">
-            <button type="button" onClick={() => confirmTransfer(null)}>
-              Transfer mastership…
-            </button>
+            {members.some(canBeMaster) && (
+              <button type="button" onClick={() => confirmTransfer(null)}>
+                Transfer mastership…
+              </button>
+            )}
             <button type="button" onClick={openAddNode}>
               Add a node…
             </button>
@@ -102,10 +104,15 @@ export function Nodes(): JSX.Element {
   );
 }
 
-function MemberActions({ member: { id, role, part } }: { readonly member: MemberWithRole }): JSX.Element {
+function canBeMaster({ role, alive }: MemberWithRole): boolean {
+  return role === 'slave' && alive !== false;
+}
+
+function MemberActions({ member }: { readonly member: MemberWithRole }): JSX.Element {
+  const { id, role, part } = member;
   return (
     <div class="actions">
-      {role === 'slave' && (
+      {canBeMaster(member) && (
         <button type="button" aria-label={`Make master… ${id}`} onClick={() => confirmTransfer(id)}>
           Make master…
         </button>

@@ -424,8 +424,12 @@ function* namesOf(names: Iterable<string>, { prefixes = [''], hosts }: ListQuery
 
 /** `record` is null if it can't be read. */
 function messageView(found: BrowsedMessage, record: Uint8Array | null, bodyBytesMax: number): MessageView {
-  const { position, state, deadLetter, redelivered, count, size, dueMs } = found;
-  const described = deadLetter && { ...deadLetter, ...splitDeadLetterReason(deadLetter.reason) };
+  const { position, state, deadLetter, redelivered, count, size, dueMs, lacksOrigin } = found;
+  const described = deadLetter && {
+    ...deadLetter,
+    ...splitDeadLetterReason(deadLetter.reason),
+    ...(lacksOrigin && { lacksOrigin }),
+  };
   const common = { id: String(position), deadLetter: described, ...(dueMs !== undefined && { dueMs }) };
   if (record === null) return { ...common, state: 'set-aside', headers: {}, bodyBytes: size, truncated: true };
   const message = readMessage(record, found);

@@ -65,9 +65,9 @@ export function MessageDialog({ queue, message: listed, mayManage, onClose }: Me
       )}
       <div class="head">
         {seesBroker() && <a href={`#/links?message=${message.id}`}>Trace it between brokers</a>}
-        {mayManage && (
+        {mayManage && message.state !== 'held' && (
           <div class="actions">
-            {message.deadLetter !== null && (
+            {message.deadLetter !== null && message.deadLetter.lacksOrigin !== true && (
               <button type="button" onClick={() => closeAnd(confirmRetryMessage)}>
                 Retry this message…
               </button>

@@ -1,7 +1,13 @@
 import type { JSX } from 'preact';
 
 import type { DestinationAction, QueueAdminView, QueueSample } from '@lockstep/admin/types';
-import { isDefaultDeadLetterQueue, isNamedQueue, resemblesDeadLetterQueue } from '@lockstep/kernel';
+import {
+  isDefaultDeadLetterQueue,
+  isForwardQueue,
+  isNamedQueue,
+  isTemporaryQueue,
+  resemblesDeadLetterQueue,
+} from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';
@@ -118,7 +124,7 @@ function Actions({
   const { name, paused } = queue;
   return (
     <div class="actions">
-      {may.includes('write') && (
+      {may.includes('write') && (isNamedQueue(name) || isTemporaryQueue(name)) && (
         <button type="button" onClick={() => publish(name)}>
           Send…
         </button>
@@ -128,9 +134,11 @@ function Actions({
           <button type="button" onClick={() => (paused ? void resumeQueue(queue) : confirmPause(queue))}>
             {paused ? 'Resume' : 'Pause…'}
           </button>
-          <button type="button" onClick={() => confirmMove(queue)}>
-            Move…
-          </button>
+          {!isForwardQueue(name) && (
+            <button type="button" onClick={() => confirmMove(queue)}>
+              Move…
+            </button>
+          )}
           <button type="button" onClick={() => confirmRetry(name)}>
             Retry dead letters…
           </button>

@@ -81,6 +81,8 @@ export interface BrowsedMessage extends MessageReference {
   readonly state: HolderDetails['state'];
   /** When a delayed message is due; absent: it is due. */
   readonly dueMs?: number;
+  /** It is a dead letter that cannot return: see `countWithoutOrigin`. */
+  readonly lacksOrigin?: true;
 }
 
 const measuredPerStep = 256;
@@ -175,7 +177,21 @@ export class QueueAdmin {
       const { state } = this.#context.dispatcher.findHolder(found.list);
       const { key } = found.list.found;
       const traits = { ...(key && { key }), ...(notBeforeMs > nowMs && { dueMs: notBeforeMs }) };
-      messages.push({ position, destination: queue, deadLetter, size, count, redelivered, state, ...traits });
+      const origin =
+        stored !== null && isOriginGone(this.#context.state, stored.originalDestination)
+          ? ({ lacksOrigin: true } as const)
+          : {};
+      messages.push({
+        position,
+        destination: queue,
+        deadLetter,
+        size,
+        count,
+        redelivered,
+        state,
+        ...traits,
+        ...origin,
+      });
       next = position + 1;
     }
     return messages;
