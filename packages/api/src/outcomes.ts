@@ -15,7 +15,10 @@ export const queueAdminDone = z
       .string()
       .exactOptional()
       .describe('Present if a named queue was unknown, or messages have stayed or have gone beyond a limit.'),
-    remains: z.literal(true).exactOptional().describe('A deleted queue still collects its topics; `warning` says why'),
+    remains: z
+      .literal(true)
+      .exactOptional()
+      .describe('The deleted queue still exists, for its consumers or its topics; `warning` says why'),
   })
   .meta({ id: 'DoneWithMessages' });
 export type QueueAdminDone = Answer<typeof queueAdminDone>;

@@ -315,6 +315,15 @@ t.test('a durable subscription with a subscriber is not called deleted', async (
   t.match(await opened.confirm('Delete'), { warned: /subscription ends/, told: /is deleted\.$/ });
 });
 
+t.test('a queue with a consumer is not called deleted', async (t) => {
+  const consumer = await connectToHost(node, 'dee', '/');
+  await consumer.subscribe('/queue/used', { ack: 'client' });
+  await fill('/queue/used', 2);
+  await preview('queue/used', 'Delete…', 'The queue remains for as long as it has consumers');
+  t.equal((await opened.confirm('Delete')).told, '2 messages of /queue/used deleted. It still exists.');
+  await consumer.leave();
+});
+
 t.test('a dead letter of an ended subscription has no button to retry it', async (t) => {
   const subscriber = await connectToHost(node, 'dee', '/', { 'client-id': 'gone' });
   await subscriber.subscribe('/topic/late', { 'activemq.subscriptionName': 'reader', ack: 'client-individual' });

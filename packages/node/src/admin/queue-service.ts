@@ -122,8 +122,8 @@ export class QueueService {
       const part = `the request has stopped after at least ${formatQuantity(result.messages, 'message')}`;
       return { ...result, reason: `${part}: ${result.reason}` };
     }
-    const collecting = result.done ? await this.#explainCollecting(order) : null;
-    if (result.done && collecting !== null) return { ...result, warning: collecting, remains: true };
+    const remaining = result.done ? await this.#explainRemaining(order) : null;
+    if (result.done && remaining !== null) return { ...result, warning: remaining, remains: true };
     const bound = result.done && result.warning === undefined ? this.#countBound(order) : 0;
     if (result.done && bound > 0) {
       const left = `left ${formatQuantity(bound, 'message')} on the way to another broker`;
@@ -158,11 +158,14 @@ export class QueueService {
     }
   }
 
-  /** Returns why a queue still collects topics after its deletion; null: it does not, or this is another request. */
-  async #explainCollecting(order: QueueAdminRequest): Promise<string | null> {
+  /** Returns why a queue still exists after its deletion; null: it does not, or this is another request. */
+  async #explainRemaining(order: QueueAdminRequest): Promise<string | null> {
     if (order.type !== 'delete' || order.ofRemovedHost === true) return null;
     const { reply: view } = await this.#ports.requests.describeQueue.ask(order.queue);
-    if (view === undefined || view === 'none' || view.topic === null) return null;
+    if (view === undefined || view === 'none') return null;
+    if (view.topic === null && view.consumers === 0) return null;
+    if (view.topic === null)
+      return `${order.queue} still exists, because it has ${formatQuantity(view.consumers, 'consumer')}`;
     const cause =
       view.consumers > 0
         ? 'a consumer is connected: stop it, and repeat the deletion'

@@ -230,7 +230,9 @@ function describeDeletion(deletion: Deletion): string {
   const read = readers === 0 ? '' : ` It has ${countText(readers, 'reader')}.`;
   const after = isDurableQueue(name)
     ? ' The durable subscription ends.'
-    : ' The next SEND or SUBSCRIBE creates it again.';
+    : consumers > 0
+      ? ' The queue remains for as long as it has consumers.'
+      : ' The next SEND or SUBSCRIBE creates it again.';
   const unbound =
     topic === null || isDurableQueue(name) ? '' : ` It stops collecting ${topic}, unless a policy says so.`;
   return lost + consumed + read + unbound + after;
