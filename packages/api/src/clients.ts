@@ -85,6 +85,8 @@ export const topicSchema = z
     name: z.string().meta({ example: topicNamed('prices') }),
     consumers: countSchema('Number of subscriptions'),
     queues: countSchema('Queues and durable subscriptions that collect its messages; absent: none').exactOptional(),
+    queuedMessages: countSchema('Messages in those `queues`, apart from streams; absent: none').exactOptional(),
+    queuedBytes: countSchema('Size of the `queuedMessages`').exactOptional(),
     ...rates,
     ...waiting,
   })

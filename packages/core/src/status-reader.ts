@@ -162,8 +162,17 @@ export class StatusReader {
   }
 
   /** Yields the topics and patterns that queues and durable subscriptions collect, once for each of these queues. */
-  *collectedTopics(): Generator<string, void> {
-    for (const one of this.#ports.state().declarations.all()) if (isTopicSource(one)) yield* splitComposite(one.topic);
+  *collectedTopics(): Generator<readonly [topic: string, waiting: MessageTotals], void> {
+    for (const one of this.#ports.state().declarations.all()) {
+      if (!isTopicSource(one)) continue;
+      const queue = this.#ports.state().queues.get(one.queue);
+      // A stream keeps what has been read, so its messages do not wait.
+      const waiting =
+        queue === undefined || queue.isStream
+          ? { messages: 0, bytes: 0 }
+          : { messages: queue.list.length, bytes: queue.bytes };
+      for (const topic of splitComposite(one.topic)) yield [topic, waiting];
+    }
   }
 
   /**

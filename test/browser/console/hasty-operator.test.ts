@@ -315,6 +315,15 @@ t.test('a durable subscription with a subscriber is not called deleted', async (
   t.match(await opened.confirm('Delete'), { warned: /subscription ends/, told: /is deleted\.$/ });
 });
 
+t.test('the messages of an absent durable subscriber wait in its topic', async (t) => {
+  const subscriber = await connectToHost(node, 'dee', '/', { 'client-id': 'shop.eu' });
+  await subscriber.subscribe('/topic/stock', { 'activemq.subscriptionName': 'reader' });
+  await subscriber.leave();
+  await fill('/topic/stock', 7);
+  await opened.go('topics');
+  await t.resolves(page.getByRole('row', { name: /^stock 0 1 \S+ \S+ 7 70 B/ }).waitFor());
+});
+
 t.test('a queue with a consumer is not called deleted', async (t) => {
   const consumer = await connectToHost(node, 'dee', '/');
   await consumer.subscribe('/queue/used', { ack: 'client' });

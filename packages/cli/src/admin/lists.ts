@@ -75,8 +75,8 @@ export function topics(flags: TopicsFlags): Promise<void> {
   return listItems<TopicView>(flags, 'topics', head, 'no topic has subscribers', (topic) => [
     topic.name,
     String(topic.consumers),
-    String(topic.waitingMessages),
-    formatByteCount(topic.waitingBytes),
+    String(topic.waitingMessages + (topic.queuedMessages ?? 0)),
+    formatByteCount(topic.waitingBytes + (topic.queuedBytes ?? 0)),
     String(topic.droppedMessages),
     String(topic.inPerSecond ?? '–'),
     String(topic.outPerSecond ?? '–'),

@@ -61,7 +61,7 @@ function TopicFigures({ topic }: { readonly topic: string }): JSX.Element | null
   const { value, error, isLate } = useResource<Page<TopicView>>(`api/v1/topics?search=${encodeURIComponent(topic)}`);
   const found = value?.items.find(({ name }) => name === topic);
   if (found === undefined || error !== null || isLate) return null;
-  const { inPerSecond = 0, outPerSecond = 0, consumers, queues = 0 } = found;
+  const { inPerSecond = 0, outPerSecond = 0, consumers, queues = 0, waitingMessages, queuedMessages = 0 } = found;
   return (
     <Figures
       figures={[
@@ -69,6 +69,7 @@ function TopicFigures({ topic }: { readonly topic: string }): JSX.Element | null
         { name: 'Out', value: rateText(outPerSecond), note: '/s' },
         { name: 'Subscribers', value: numberText(consumers) },
         { name: 'Queues', value: numberText(queues) },
+        { name: 'Waiting', value: numberText(waitingMessages + queuedMessages) },
       ]}
     />
   );

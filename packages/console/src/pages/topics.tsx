@@ -26,19 +26,24 @@ const columns: readonly Column<TopicView>[] = [
   { key: 'queues', title: 'Queues', isNumber: true, isMinor: true, value: ({ queues = 0 }) => queues },
   rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
   rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
-  { key: 'waiting', title: 'Waiting', isNumber: true, value: ({ waitingMessages }) => waitingMessages },
+  {
+    key: 'waiting',
+    title: 'Waiting',
+    isNumber: true,
+    value: ({ waitingMessages, queuedMessages = 0 }) => waitingMessages + queuedMessages,
+  },
   {
     key: 'bytes',
     title: 'Size',
     isNumber: true,
     isMinor: true,
-    value: ({ waitingBytes }) => waitingBytes,
+    value: ({ waitingBytes, queuedBytes = 0 }) => waitingBytes + queuedBytes,
     format: bytesText,
   },
   { key: 'dropped', title: 'Dropped', isNumber: true, isMinor: true, value: ({ droppedMessages }) => droppedMessages },
 ];
 
-/** Shows the topics with subscribers or collecting queues, and the backlog of the subscribers. */
+/** Shows the topics with subscribers or collecting queues, and what waits for them. */
 export function Topics(): JSX.Element {
   const resource = useResource<readonly TopicView[]>('api/v1/topics');
   return (

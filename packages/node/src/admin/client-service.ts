@@ -1,5 +1,5 @@
 import type { ConnectionActivity, ConnectionView, Page, SubscriptionView, TopicView } from '@lockstep/api';
-import type { SubscriptionDetails } from '@lockstep/core';
+import type { MessageTotals, StatusReader, SubscriptionDetails } from '@lockstep/core';
 import { defaultHost, hostOf, isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
 
@@ -41,7 +41,7 @@ export interface ClientServicePorts extends AskingNode {
   readonly endedProducers?: () => Iterable<LocalConnection>;
   readonly subscriptions: () => RowSource<SubscriptionDetails>;
   /** See `StatusReader.collectedTopics`. Absent: there are none. */
-  readonly collectedTopics?: () => Iterable<string>;
+  readonly collectedTopics?: StatusReader['collectedTopics'];
   /** Absent: this node reports none. */
   readonly topicRates?: () => TopicRates;
   /** Returns false if this node has no such session. */
@@ -294,11 +294,12 @@ export class ClientService {
     }
   }
 
-  *#topics(collected: Iterable<string>): RowSource<TopicView> {
+  *#topics(collected: Iterable<readonly [string, MessageTotals]>): RowSource<TopicView> {
     const topics = new Map<string, TopicView>();
-    for (const name of collected) {
-      const queues = (topics.get(name)?.queues ?? 0) + 1;
-      topics.set(name, { name, consumers: 0, queues, waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 });
+    for (const [name, { messages, bytes }] of collected) {
+      const { queues = 0, queuedMessages = 0, queuedBytes = 0 } = topics.get(name) ?? {};
+      const queued = { queues: queues + 1, ...queuedFields(queuedMessages + messages, queuedBytes + bytes) };
+      topics.set(name, { name, consumers: 0, ...queued, waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 });
       yield rowCost;
     }
     for (const one of this.#ports.subscriptions()) {
@@ -338,15 +339,22 @@ function* mergeTopics(pages: readonly (readonly TopicView[])[]): Steps<readonly 
   return merged;
 }
 
+function queuedFields(queuedMessages: number, queuedBytes: number): Pick<TopicView, 'queuedMessages' | 'queuedBytes'> {
+  return queuedMessages === 0 ? {} : { queuedMessages, queuedBytes };
+}
+
 function addTopic(topics: Map<string, TopicView>, part: TopicView): void {
   const { name, consumers, waitingMessages, waitingBytes, droppedMessages } = part;
   const merged = topics.get(name);
   // Every node knows all queues, so their numbers are not added.
-  const queues = Math.max(merged?.queues ?? 0, part.queues ?? 0);
+  const maxOf = (key: 'queues' | 'queuedMessages' | 'queuedBytes'): number =>
+    Math.max(merged?.[key] ?? 0, part[key] ?? 0);
+  const queues = maxOf('queues');
   topics.set(name, {
     name,
     consumers: (merged?.consumers ?? 0) + consumers,
     ...(queues > 0 && { queues }),
+    ...queuedFields(maxOf('queuedMessages'), maxOf('queuedBytes')),
     waitingMessages: (merged?.waitingMessages ?? 0) + waitingMessages,
     waitingBytes: (merged?.waitingBytes ?? 0) + waitingBytes,
     droppedMessages: (merged?.droppedMessages ?? 0) + droppedMessages,
