@@ -324,6 +324,11 @@ t.test('the messages of an absent durable subscriber wait in its topic', async (
   await t.resolves(page.getByRole('row', { name: /^stock 0 1 \S+ \S+ 7 70 B/ }).waitFor());
 });
 
+t.test('a durable subscription is found and shown by its client-id', async (t) => {
+  await opened.go('subscriptions?search=shop.eu');
+  t.equal(await page.getByRole('link', { name: 'shop.eu.reader' }).getAttribute('title'), '/dsub/shop_2eeu.reader');
+});
+
 t.test('a queue with a consumer is not called deleted', async (t) => {
   const consumer = await connectToHost(node, 'dee', '/');
   await consumer.subscribe('/queue/used', { ack: 'client' });

@@ -6,6 +6,7 @@ import {
   isDurableQueue,
   isNamedDestination,
   isTemporaryQueue,
+  unescapeNamePart,
   withoutTemporarySecrets,
 } from '@lockstep/kernel';
 
@@ -50,9 +51,10 @@ export function createGrowthColumn(value: (queue: QueueStatus) => number): Colum
 
 export const growthColumn: Column<QueueStatus> = createGrowthColumn(growthOf);
 
-/** Shortens `/queue/orders` to `orders`. */
+/** Shortens `/queue/orders` to `orders`. A durable subscription gets the client-id and the name that its client uses. */
 export function shortName(destination: string): string {
-  return isNamedDestination(destination) || isDurableQueue(destination) ? bareName(destination) : destination;
+  if (isDurableQueue(destination)) return unescapeNamePart(bareName(destination));
+  return isNamedDestination(destination) ? bareName(destination) : destination;
 }
 
 /** Leaves out the random parts, with which the name would take several lines. */

@@ -1,5 +1,14 @@
 import type { Page } from '@lockstep/api';
-import { hostOf, partitionPoint, plainName, runInTurns, sortInSteps, withoutTemporarySecrets } from '@lockstep/kernel';
+import {
+  hostOf,
+  isDurableQueue,
+  unescapeNamePart,
+  partitionPoint,
+  plainName,
+  runInTurns,
+  sortInSteps,
+  withoutTemporarySecrets,
+} from '@lockstep/kernel';
 import type { Clock, Steps, Timer } from '@lockstep/kernel';
 
 /** Selects a part of a long list. */
@@ -50,6 +59,11 @@ interface SortedRow<Row> {
 
 type SortPosition = Pick<SortedRow<unknown>, 'value' | 'key'>;
 
+/** The name of a durable subscription has escapes, as in `shop_2eeu`. A search also finds what the client has written. */
+function withReadableName(text: string): string {
+  return isDurableQueue(text) ? `${text} ${unescapeNamePart(text)}` : text;
+}
+
 /**
  * Builds a page from any number of rows in any order, and keeps only a few pages of them in memory. Rows with equal
  * values are sorted by key. No cursor and no search reveals the secret in the name of a temporary destination.
@@ -79,7 +93,7 @@ export class PageMaker<Row extends object> {
     if (this.#hosts?.has(this.#kind.hostOf?.(row) ?? hostOf(keyOf(row))) === false) return;
     if (this.#words.length > 0) {
       const text = textsOf(row)
-        .map((one) => one && plainName(withoutTemporarySecrets(one)))
+        .map((one) => one && withReadableName(plainName(withoutTemporarySecrets(one))))
         .join(' ')
         .toLowerCase();
       if (!this.#words.every((word) => text.includes(word))) return;
