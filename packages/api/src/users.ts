@@ -8,6 +8,7 @@ const grantedPermissions = z
       host: z.string().exactOptional(),
       match: z.string(),
       may: z.array(z.enum(['read', 'write', 'create', 'watch', 'admin'])),
+      isUnusable: z.literal(true).exactOptional().describe('The `groups` of the virtual host do not admit the user'),
     }),
   )
   .describe('The first permission that matches a destination applies; without a match, the user has no rights');

@@ -1,3 +1,4 @@
+import type { GrantedPermission } from '@lockstep/api';
 import { splitComposite } from '@lockstep/core';
 import {
   ByHost,
@@ -76,6 +77,14 @@ export class HostPermissions {
 
   admits({ groups }: Grantee, host: string): boolean {
     return host === defaultHost || allows(this.virtualHosts.get(host)?.groups ?? [], groups);
+  }
+
+  /** Marks the permissions in virtual hosts that list none of the user's groups. The user cannot log in to those hosts. */
+  markUnusable(who: Grantee, permissions: readonly GrantedPermission[]): readonly GrantedPermission[] {
+    return permissions.map((one) => {
+      const { host = defaultHost, may } = one;
+      return may.length === 0 || host === everyHost || this.admits(who, host) ? one : { ...one, isUnusable: true };
+    });
   }
 
   hostsOf(who: Grantee): readonly string[] {

@@ -220,7 +220,10 @@ export class NodeSecurity implements NodeAccess {
       hasPassword: password !== null,
       hasRabbitMqHash: isRabbitMqHash(password),
       link,
-      permissions: this.#rules?.permissionsOf({ user: name, groups }) ?? allPermissions,
+      permissions: this.#hosts.markUnusable(
+        { user: name, groups },
+        this.#rules?.permissionsOf({ user: name, groups }) ?? allPermissions,
+      ),
     }));
   }
 

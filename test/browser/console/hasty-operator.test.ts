@@ -251,6 +251,14 @@ t.test('an entry moves to another host, unless that has one with the same patter
   ]);
 });
 
+t.test('rights in a virtual host that does not admit the user are marked', async (t) => {
+  t.match(await run('permissions', 'set', '/queue/lent', 'read=shop', '--host', 'lab', '--yes'), { code: 0 });
+  await opened.go('users');
+  const marked = page.getByRole('listitem').filter({ hasText: 'cannot log in there' });
+  t.match(await marked.first().innerText(), /^.queue.lent \(host lab\) read/);
+  t.equal(await marked.filter({ hasText: 'host shop' }).count(), 0);
+});
+
 t.test('an earlier password returns only if the user asks for it', async (t) => {
   const { revision } = await readSettings();
   const body = { section: 'users', name: 'bob', action: 'change', password: 'fresh', values: { groups: ['lab', 'x'] } };

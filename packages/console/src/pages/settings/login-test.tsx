@@ -81,11 +81,16 @@ function Result({ accepted, steps, user, level, permissions, warnings }: LoginTe
 export function Granted({ permissions }: Pick<UserView, 'permissions'>): JSX.Element {
   return (
     <ul>
-      {permissions.map(({ host, match, may }, i) => (
+      {permissions.map(({ host, match, may, isUnusable }, i) => (
         <li key={i}>
           <code>{match}</code>
           {host !== undefined && ` (host ${host})`}{' '}
           {may.length === 0 ? <span class="quiet">nothing</span> : may.join(', ')}
+          {isUnusable === true && (
+            <span class="warn">
+              , but cannot log in there: the <a href="#/hosts">virtual host</a> lists none of the user’s groups
+            </span>
+          )}
         </li>
       ))}
     </ul>
