@@ -49,7 +49,7 @@ export type LinkDone = Answer<typeof linkDoneSchema>;
 /** `messages` includes those that are bound to links. `queueMessages` stay when the backlog is discarded. */
 export const backlogSchema = z
   .object({
-    broker: z.string().describe('The broker that cannot be reached'),
+    broker: z.string().describe('The broker that cannot be reached, or its link if this master has not learnt its id'),
     localHost: z.string().exactOptional().describe('The virtual host of its link here; absent: the default one'),
     isReplaced: z
       .boolean()
@@ -59,6 +59,9 @@ export const backlogSchema = z
     messages: countSchema('Messages of topics that wait for the broker'),
     queueMessages: countSchema(
       'Messages of queues that are in transfer to it, or whose only consumers were there; absent: none',
+    ).exactOptional(),
+    unclaimedMessages: countSchema(
+      'Messages of queues without any consumer, if its link has been down since this master began: they may wait for it; absent: none',
     ).exactOptional(),
     bytes: countSchema('Size of the headers and bodies of `messages`'),
     sinceMs: timestampSchema('Time at which the oldest of them was sent; null: there are none').nullable(),

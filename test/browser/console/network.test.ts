@@ -8,7 +8,7 @@ import { until } from '../../harness/until.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { send } from './sample-data.ts';
 
-t.test('the links page draws a ring, and the brokers beyond it', async (t) => {
+t.test('the links page draws a ring and the brokers beyond it, and counts what waits for them', async (t) => {
   const network = await Network.start([
     { name: 'nice' },
     { name: 'lyon', links: ['nice'] },
@@ -26,6 +26,31 @@ t.test('the links page draws a ring, and the brokers beyond it', async (t) => {
   t.match(await picture.getAttribute('aria-label'), /nice is linked to lyon|lyon is linked to nice/);
   t.equal(await picture.locator('.further').count(), 2);
   t.match(await picture.locator('.far').textContent(), 'metz');
+
+  // Three brokers consume the queue, and the hub is cut off from all of them.
+  const sender = await ReceiptClient.accepted(network.port('hub'));
+  for (const name of ['nice', 'lyon', 'metz']) {
+    const consumer = await ReceiptClient.accepted(network.port(name));
+    await consumer.subscribe('/queue/work');
+    // The demand for the second queue follows that for the first.
+    await consumer.subscribe(`/queue/${name}`);
+    await sender.send(`/queue/${name}`, name);
+    await consumer.message(name);
+    await until('the transfer to end', async () => (await network.depth('hub', `/queue/${name}`)) === 0);
+  }
+  for (const link of ['nice', 'lyon']) {
+    await opened.press(`Pause… ${link}`);
+    await opened.confirm('Pause');
+  }
+  await Promise.all(Array.from({ length: 20 }, () => sender.send('/queue/work', 'x')));
+  const rows = opened.page.getByRole('table', { name: 'Brokers that can’t be reached' }).locator('tbody tr');
+  await rows.filter({ hasText: '20' }).first().waitFor();
+  t.equal(await rows.count(), 1, 'each message counts once');
+  // A new master has seen none of the consumers.
+  const hub = network.broker('hub');
+  await hub.kill(hub.nodes[0]!);
+  hub.revive(hub.nodes[0]!);
+  await t.resolves(opened.page.getByRole('row', { name: /^lyon up to 20 / }).waitFor());
 });
 
 t.test('the links page shows the state of each link, traces a message, and can pause and resume a link', async (t) => {

@@ -46,9 +46,10 @@ export function showLinks(
 }
 
 function queueLines(backlog: RemoteBacklogView): readonly string[] {
-  const { queueMessages } = backlog;
-  if (queueMessages === undefined) return [];
-  const waiting = `${formatQuantity(queueMessages, 'message')} of queues ${queueMessages === 1 ? 'waits' : 'wait'} for its consumers`;
+  const { queueMessages = 0, unclaimedMessages = 0 } = backlog;
+  const messages = queueMessages + unclaimedMessages;
+  if (messages === 0) return [];
+  const waiting = `${unclaimedMessages > 0 ? 'up to ' : ''}${formatQuantity(messages, 'message')} of queues ${messages === 1 ? 'waits' : 'wait'} for its consumers`;
   return [`${describeBroker(backlog)} can't be reached: ${waiting}`];
 }
 

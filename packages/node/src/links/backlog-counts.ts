@@ -1,14 +1,15 @@
 import { emptyBacklog, forwardQueueIn } from '@lockstep/core';
 import type { Broker, RemoteBacklog } from '@lockstep/core';
-import { defaultHost, hostOf, isForwardQueue } from '@lockstep/kernel';
+import { defaultHost, hostOf, isDefaultDeadLetterQueue, isForwardQueue, isNamedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { NodeLinks } from './node-links.ts';
 
-/** `messages` and `bytes` count topic messages, and `queueMessages` those of queues. */
-type Backlog = { -readonly [Key in keyof RemoteBacklog]: RemoteBacklog[Key] } & { queueMessages?: number };
+/** `messages` and `bytes` count topic messages. For the counts of queues, see `RemoteBacklogView`. */
+type Backlog = { -readonly [Key in keyof RemoteBacklog]: RemoteBacklog[Key] } & Partial<Record<QueueCount, number>>;
+type QueueCount = 'queueMessages' | 'unclaimedMessages';
 
-type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remoteDemand'>;
+type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remoteDemand' | 'hostOf'>;
 
 /** The cost of the search for a queue's consumers, in the units of `Steps`. */
 const queueCost = 20;
@@ -52,7 +53,11 @@ export function countTopicBacklogs(local: Pick<Broker, 'replica'>, links: Links)
  *
  * 1. Topic messages are in the broker's *forward queues* (`awayBacklogs`).
  * 2. Messages of topics and queues are *bound* to a link that is down: they have left their queue, and lack an answer.
- * 3. Messages are in a queue whose only consumers were at that broker.
+ * 3. Messages are in a queue whose only consumers were at that broker. If several brokers had consumers, the
+ *    messages count for the nearest one.
+ *
+ * A master knows only the consumers that it has seen itself. For a link that has been down since it became master, it
+ * counts the queues without any consumer as *unclaimed*: they may wait for that link.
  */
 export function* countBacklogs(
   local: Pick<Broker, 'replica' | 'status' | 'master'>,
@@ -62,29 +67,34 @@ export function* countBacklogs(
   const backlogs = countTopicBacklogs(local, links);
   const downLinks = findDownLinks(links);
   if (backlogs.size + downLinks.size === 0) return [];
-  const addQueueMessages = (queue: string, broker: string, messages: number): void => {
+  const addQueueMessages = (queue: string, broker: string, messages: number, count: QueueCount): void => {
     const key = forwardQueueIn(hostOf(queue), broker);
     const backlog: Backlog = backlogs.get(key) ?? emptyBacklog(broker, hostOf(queue));
-    backlog.queueMessages = (backlog.queueMessages ?? 0) + messages;
+    backlog[count] = (backlog[count] ?? 0) + messages;
     backlogs.set(key, backlog);
   };
   for (const { queue, broker, messages } of findBound(local, downLinks))
-    if (!isForwardQueue(queue)) addQueueMessages(queue, broker, messages);
+    if (!isForwardQueue(queue)) addQueueMessages(queue, broker, messages, 'queueMessages');
   // A former consumer counts if its link is down or its broker has a backlog. A *replaced* broker is the exception: it
   // has a backlog although it is connected, as a new cluster without its former data.
   const isAway = (queue: string, link: string, broker: string): boolean => {
     const backlog = backlogs.get(forwardQueueIn(hostOf(queue), broker));
     return downLinks.has(link) || (backlog !== undefined && backlog.isReplaced !== true);
   };
-  for (const { name, messages } of status.eachSize()) {
+  const unheard = links.details.filter(({ name }) => downLinks.has(name) && master?.links?.hasConnected(name) !== true);
+  for (const { name, messages, isStream } of status.eachSize()) {
     yield messages === 0 ? 1 : queueCost;
     if (messages === 0) continue;
     // `lostDemand` lists the brokers that have had consumers of the queue, and `remoteDemand` those that have some now.
     const formerConsumers = links.lostDemand(name).filter(({ link, broker }) => isAway(name, link, broker));
-    const brokers = formerConsumers.map(({ broker }) => broker);
-    if (brokers.length === 0 || links.remoteDemand(name).length > 0) continue;
+    const [nearest] = formerConsumers.toSorted((one, other) => one.over.length - other.over.length);
+    if ((nearest === undefined && unheard.length === 0) || links.remoteDemand(name).length > 0) continue;
     if (master?.dispatcher.countConsumers(name).consumers !== 0) continue;
-    for (const broker of new Set(brokers)) addQueueMessages(name, broker, messages);
+    if (nearest !== undefined) addQueueMessages(name, nearest.broker, messages, 'queueMessages');
+    else if (isNamedQueue(name) && !isStream && !isDefaultDeadLetterQueue(name))
+      for (const link of unheard)
+        if (links.hostOf(link.name) === hostOf(name))
+          addQueueMessages(name, link.peer ?? link.name, messages, 'unclaimedMessages');
   }
   return [...backlogs.values()];
 }

@@ -56,20 +56,25 @@ function askToHandOver(backlog: RemoteBacklogView): void {
   });
 }
 
+/** Formats the messages of queues together with `others`. */
+function withQueuesText({ queueMessages = 0, unclaimedMessages = 0 }: RemoteBacklogView, others: number): string {
+  return `${unclaimedMessages > 0 ? 'up to ' : ''}${numberText(others + queueMessages + unclaimedMessages)}`;
+}
+
 const columns: readonly Column<RemoteBacklogView>[] = [
   { key: 'broker', title: 'Broker', value: nameOf, cell: (backlog) => <b>{nameOf(backlog)}</b> },
   {
     key: 'messages',
     title: 'Messages',
     isNumber: true,
-    cell: ({ messages, queueMessages = 0 }) => numberText(messages + queueMessages),
+    cell: (backlog) => withQueuesText(backlog, backlog.messages),
   },
   {
     key: 'ofQueues',
     title: 'Of queues',
     isNumber: true,
     isMinor: true,
-    cell: ({ queueMessages = 0 }) => numberText(queueMessages),
+    cell: (backlog) => withQueuesText(backlog, 0),
   },
   {
     key: 'ofTopics',
@@ -111,6 +116,11 @@ export function BacklogTable(): JSX.Element {
           <section>
             <h2>Messages for brokers that can’t be reached</h2>
             <Table label="Brokers that can’t be reached" columns={columns} items={value} idOf={nameOf} none="" />
+            {value.some(({ unclaimedMessages }) => unclaimedMessages !== undefined) && (
+              <p class="quiet">
+                “Up to”: the link has been down since this master began, so it counts all queues without a consumer.
+              </p>
+            )}
           </section>
         )
       }

@@ -254,6 +254,11 @@ export class MasterLinks {
     return routes.map(({ link, broker, route }) => ({ link, broker, over: route.path.slice(0, -1) }));
   }
 
+  /** See `Link.hasConnected`. */
+  hasConnected(link: string): boolean {
+    return this.#context.links.get(link)?.hasConnected === true;
+  }
+
   /** What this broker keeps for others that can't be reached. */
   get awayBacklogs(): readonly RemoteBacklog[] {
     const { local, demand } = this.#context;

@@ -131,6 +131,11 @@ export class Link<M> implements LinkCapacity {
     return this.#state;
   }
 
+  /** Whether the remote broker has answered in this mastership. Until then, its consumers are unknown. */
+  get hasConnected(): boolean {
+    return this.#lastPeer !== null;
+  }
+
   get details(): LinkDetails {
     const bound = this.#store.bound();
     return {
