@@ -68,6 +68,30 @@ t.test('the page of schedules shows the zone and the next run, and removes a sch
   await opened.close();
 });
 
+t.test('the whole xid of a branch is readable in every window', async (t) => {
+  const xid = `131077:${'0a'.repeat(36)}:${'0b'.repeat(20)}`;
+  const amounts = [{ destination: `/queue/${longName}`, messages: 2 }];
+  const branch = {
+    id: '7',
+    xid,
+    user: 'ann',
+    clientId: null,
+    state: 'revived',
+    preparedMs: 1,
+    received: amounts,
+    sent: amounts,
+  };
+  for (const [look, options] of Object.entries(looks)) {
+    const opened = await OpenConsole.at(browser, cluster.nodes[1]!, options);
+    await opened.page.route('**/api/v1/xa*', (route) => route.fulfill({ json: [branch] }));
+    await opened.go('xa');
+    const { width, height } = (await opened.page.getByText(xid).boundingBox())!;
+    t.ok(width > 200 && height < 120, `${look}: ${width} by ${height}`);
+    t.same([await opened.cutTexts(), await opened.overflow(), await opened.accessibilityProblems()], [[], 0, []], look);
+    await opened.close();
+  }
+});
+
 t.test('the charts of the overview begin with the node’s history', async (t) => {
   const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
   const atMs = Date.now() - 1_800_000;

@@ -70,34 +70,57 @@ function Actions({ branch }: { readonly branch: XaBranchView }): JSX.Element {
   const isDecided = branch.state === 'committed' || branch.state === 'rolled-back';
   const actions = isDecided ? { 'Forget…': forget } : { 'Commit…': commit, 'Roll back…': rollBack };
   return (
-    <>
+    <div class="actions">
       {Object.entries(actions).map(([label, act]) => (
         <button key={label} type="button" aria-label={`${label} ${branch.id}`} onClick={() => act(branch)}>
           {label}
         </button>
       ))}
-    </>
+    </div>
   );
 }
 
-function textColumn(key: string, title: string, textOf: (branch: XaBranchView) => string): Column<XaBranchView> {
-  return { key, title, value: textOf, cell: textOf };
-}
-
 const columns: readonly Column<XaBranchView>[] = [
-  { key: 'id', title: 'Id', value: ({ id }) => Number(id), cell: ({ id }) => id },
-  textColumn('state', 'State', ({ state }) => stateTexts[state]),
+  {
+    key: 'id',
+    title: 'Id and xid',
+    isWide: true,
+    value: ({ id }) => Number(id),
+    cell: ({ id, xid }) => (
+      <ul>
+        <li>
+          <b>{id}</b>
+        </li>
+        <li>
+          <code>{xid}</code>
+        </li>
+      </ul>
+    ),
+  },
+  {
+    key: 'messages',
+    title: 'Messages',
+    isWide: true,
+    cell: ({ received, sent }) => (
+      <ul>
+        <li>Received {amountsText(received, 'from')}</li>
+        <li>Sends {amountsText(sent, 'to')}</li>
+      </ul>
+    ),
+  },
+  { key: 'state', title: 'State', value: ({ state }) => stateTexts[state] },
   {
     key: 'prepared',
     title: 'Prepared (your time)',
     isMinor: true,
     value: ({ preparedMs }) => preparedMs,
-    cell: ({ preparedMs }) => timeText(preparedMs),
+    cell: ({ preparedMs, user }) => (
+      <ul>
+        <li>{timeText(preparedMs)}</li>
+        {user !== null && <li>by {user}</li>}
+      </ul>
+    ),
   },
-  { ...textColumn('user', 'User', ({ user }) => user ?? '–'), isMinor: true },
-  { ...textColumn('received', 'Received', ({ received }) => amountsText(received, 'from')), isWide: true },
-  { ...textColumn('sent', 'Sends', ({ sent }) => amountsText(sent, 'to')), isWide: true },
-  { ...textColumn('xid', 'Xid', ({ xid }) => xid), isWide: true, isMinor: true },
   { key: 'actions', title: 'Actions', isNumber: true, cell: (branch) => <Actions branch={branch} /> },
 ];
 
@@ -114,14 +137,16 @@ export function BranchesPage(): JSX.Element {
       </div>
       <Loaded resource={resource} what="the XA branches">
         {(branches) => (
-          <Table
-            label="XA branches"
-            columns={columns}
-            items={branches.filter(({ id, xid, user }) => isFound(id, xid, user ?? ''))}
-            idOf={({ id }) => id}
-            sort={{ key: 'id', isDescending: false }}
-            none={branches.length > 0 ? 'No branch matches.' : 'All XA branches are finished.'}
-          />
+          <div class="lines">
+            <Table
+              label="XA branches"
+              columns={columns}
+              items={branches.filter(({ id, xid, user }) => isFound(id, xid, user ?? ''))}
+              idOf={({ id }) => id}
+              sort={{ key: 'id', isDescending: false }}
+              none={branches.length > 0 ? 'No branch matches.' : 'All XA branches are finished.'}
+            />
+          </div>
         )}
       </Loaded>
     </>
