@@ -12,6 +12,20 @@ interface Section {
 const resultsMax = 20;
 const excerptLength = 200;
 
+/** These words are in every page, and as prefixes they would match many more. */
+const stopWords: ReadonlySet<string> = new Set('a an the to of for in on is do i my how'.split(' '));
+
+/** How much a folder of the manual counts. Most readers operate Lockstep, and few develop it. */
+const folderWeights: Readonly<Record<string, number>> = { operate: 1.5, start: 1.5, internals: 0.3 };
+/** A page that is about the words ranks above a section that mentions them in its heading. */
+const pageWeight = 2;
+
+/** A word with hyphens also counts as one word, so that "failover" finds "fail-over". */
+function wordsOf(text: string): string[] {
+  const words = text.split(/[^\p{L}\p{N}-]+/u);
+  return words.flatMap((word) => (word.includes('-') ? [...word.split('-'), word.replaceAll('-', '')] : [word]));
+}
+
 async function loadIndex(url: URL): Promise<MiniSearch<Section>> {
   const [{ default: Index }, response] = await Promise.all([import('minisearch'), fetch(url)]);
   const fields = ['page', 'heading', 'text'];
@@ -19,11 +33,13 @@ async function loadIndex(url: URL): Promise<MiniSearch<Section>> {
     idField: 'href',
     fields,
     storeFields: fields,
+    tokenize: wordsOf,
+    processTerm: (term) => (term === '' || stopWords.has(term.toLowerCase()) ? null : term.toLowerCase()),
     searchOptions: {
       prefix: true,
       boost: { heading: 4, page: 2 },
-      // Pages about internals rank lower, because most readers use Lockstep and do not develop it.
-      boostDocument: (href: string) => (href.startsWith('internals/') ? 0.3 : 1),
+      boostDocument: (href: string, _term, section) =>
+        (folderWeights[href.split('/')[0]!] ?? 1) * (section?.['heading'] === section?.['page'] ? pageWeight : 1),
     },
   });
   await index.addAllAsync((await response.json()) as readonly Section[], { chunkSize: 100 });
@@ -73,7 +89,17 @@ export function startSearch(field: HTMLInputElement, results: HTMLElement): void
     const shown = index === null ? element('p', failure) : resultsOf(index, field.value, url);
     results.replaceChildren(element('h1', 'Search'), shown);
   };
-  field.addEventListener('input', () => void update());
+  // The query belongs to the entry in the browser's history, so that Back returns to the results.
+  field.addEventListener('input', () => {
+    history.replaceState(field.value, '');
+    void update();
+  });
+  const restore = (): void => {
+    field.value = typeof history.state === 'string' ? history.state : '';
+    void update();
+  };
+  addEventListener('pageshow', restore);
+  addEventListener('popstate', restore);
   field.addEventListener('keydown', ({ key }) => key === 'Enter' && results.querySelector('a')?.click());
   // A result may link to a heading of the current page. The browser then loads no new page, so the results must be
   // hidden here.

@@ -117,6 +117,27 @@ t.test('the queue page links to the manual, which is accessible and fits a phone
   await opened.close();
 });
 
+t.test('the search of the manual ranks the right page high, and Back returns to its results', async (t) => {
+  const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
+  const { page } = opened;
+  await page.getByRole('link', { name: 'Manual' }).click();
+  const field = page.locator('header input');
+  for (const [query, address] of [
+    ['failover', 'operate/failover.md'],
+    ['TLS', 'operate/security.md'],
+    ['reset a password', 'operate/security.md#change-a-password'],
+  ] as const) {
+    await field.fill(query);
+    const link = page.locator(`.results li:nth-child(-n+3) a[href*="${address}"]`).first();
+    await link.click();
+    await page.waitForURL((url) => url.href.includes(address));
+    await page.goBack();
+    await link.waitFor();
+    t.equal(await field.inputValue(), query);
+  }
+  await opened.close();
+});
+
 t.test('every link within the manual leads to a page and to its heading', async (t) => {
   const start = `http://127.0.0.1:${cluster.nodes[0]!.adminPort}/docs/`;
   const links = new Set([start]);
