@@ -39,6 +39,7 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
   await opened.press('Remove');
   await opened.page.getByRole('alert').getByText('no majority of the voters would be running').waitFor();
   await opened.press('Cancel');
+  await opened.go('');
 
   // The restarted node has seen neither the first master nor the election.
   cluster.revive(master);

@@ -9,7 +9,7 @@ import type { NodeLinks } from './node-links.ts';
 type Backlog = { -readonly [Key in keyof RemoteBacklog]: RemoteBacklog[Key] } & Partial<Record<QueueCount, number>>;
 type QueueCount = 'queueMessages' | 'unclaimedMessages';
 
-type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remoteDemand' | 'hostOf'>;
+type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remoteDemand' | 'hostOf' | 'hasConnected'>;
 
 /** The cost of the search for a queue's consumers, in the units of `Steps`. */
 const queueCost = 20;
@@ -81,7 +81,7 @@ export function* countBacklogs(
     const backlog = backlogs.get(forwardQueueIn(hostOf(queue), broker));
     return downLinks.has(link) || (backlog !== undefined && backlog.isReplaced !== true);
   };
-  const unheard = links.details.filter(({ name }) => downLinks.has(name) && master?.links?.hasConnected(name) !== true);
+  const unheard = links.details.filter(({ name }) => downLinks.has(name) && !links.hasConnected(name));
   for (const { name, messages, isStream } of status.eachSize()) {
     yield messages === 0 ? 1 : queueCost;
     if (messages === 0) continue;

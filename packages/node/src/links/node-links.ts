@@ -181,6 +181,11 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.remoteDemand(queue) ?? [];
   }
 
+  /** See `MasterLinks.hasConnected`. */
+  hasConnected(link: string): boolean {
+    return this.#links?.hasConnected(link) === true;
+  }
+
   /** The other brokers that have had consumers of the queue. */
   lostDemand(queue: string): readonly LostDemand[] {
     return this.#links?.lostDemand(queue) ?? [];

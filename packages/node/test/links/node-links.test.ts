@@ -82,6 +82,9 @@ class FakeLinks implements BrokerLinks {
   }
 
   processTurn(): void {}
+  hasConnected(): boolean {
+    return false;
+  }
   lostDemand(): readonly [] {
     return [];
   }
