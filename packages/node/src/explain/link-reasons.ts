@@ -73,7 +73,7 @@ export function linkReasons(
     ...downLinks.map(({ name: link, state, downSinceMs, lastError }): Reason => {
       const forMs = downSinceMs === null ? null : Math.max(0, nowMs - downSinceMs);
       const since = forMs === null ? '' : ` for ${formatDuration(forMs)}`;
-      const why = lastError === null ? '' : `: ${lastError.reason}`;
+      const why = lastError === null || state === 'paused' ? '' : `: ${lastError.reason}`;
       const what = state === 'paused' ? 'paused' : 'down';
       const text = `link ${link} has been ${what}${since}${why}${beyondLink}`;
       return { code: 'link-down', text, link, forMs };

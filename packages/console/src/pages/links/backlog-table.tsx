@@ -62,7 +62,7 @@ function withQueuesText({ queueMessages = 0, unclaimedMessages = 0 }: RemoteBack
 }
 
 const columns: readonly Column<RemoteBacklogView>[] = [
-  { key: 'broker', title: 'Broker', value: nameOf, cell: (backlog) => <b>{nameOf(backlog)}</b> },
+  { key: 'broker', title: 'Broker', isWide: true, value: nameOf, cell: (backlog) => <b>{nameOf(backlog)}</b> },
   {
     key: 'messages',
     title: 'Messages',

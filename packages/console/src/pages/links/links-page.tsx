@@ -54,7 +54,7 @@ function askFor(work: Work, link: LinkView): void {
 }
 
 const columns: readonly Column<LinkView>[] = [
-  { key: 'name', title: 'Link', value: ({ name }) => name, cell: ({ name }) => <b>{name}</b> },
+  { key: 'name', title: 'Link', isWide: true, value: ({ name }) => name, cell: ({ name }) => <b>{name}</b> },
   {
     key: 'state',
     title: 'State',

@@ -7,7 +7,8 @@ import { linkRate } from './rates.ts';
 
 const rowPixels = 76;
 const boxHeight = 46;
-const nameLengthMax = 16;
+/** The room for a letter of a name in its box. */
+const letterPixels = 9;
 
 /** Sizes in pixels, so that text has the same size as elsewhere. They are smaller on a phone. */
 interface Measures {
@@ -161,6 +162,7 @@ interface BrokerProps {
 }
 
 function Broker({ x, y, width, name, note, kind }: BrokerProps): JSX.Element {
+  const nameLengthMax = Math.floor(width / letterPixels);
   return (
     <g class={`broker ${kind}`} transform={`translate(${x} ${y})`}>
       <rect y={-boxHeight / 2} width={width} height={boxHeight} rx={4} />
