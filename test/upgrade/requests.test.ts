@@ -17,6 +17,8 @@ async function operate(t: Test, cluster: ProcessCluster, slave: ProcessNode, mas
     return response.json();
   };
   const queue = `of-${master.id}`;
+  const isMasterOld = master.launch.build !== undefined;
+  const target = `moved-${master.id}`;
   const client = await RawClient.open(master.stompPort);
   t.teardown(() => client.drop());
   client.say('CONNECT\naccept-version:1.2\nhost:h\n\n\0SUBSCRIBE\nid:0\ndestination:/topic/t\n\n\0');
@@ -40,7 +42,15 @@ async function operate(t: Test, cluster: ProcessCluster, slave: ProcessNode, mas
     t.equal(response.status, 200, 'GET alarms');
     return (response.headers.get('lockstep-missing') ?? '') === '';
   });
-  t.match(await call(`queues/${queue}/move`, 'POST', { to: 'moved', selector: 'n = 1' }), { messages: 1 });
+  t.match(await call(`queues/${queue}/move`, 'POST', { to: target, selector: 'n = 1' }), { messages: 1 });
+  // Under neither master does a move displace a message.
+  const values = { maxMessages: 1, whenFull: 'drop-oldest' };
+  await call('settings/entries', 'POST', { section: 'destinations', name: `/queue/${target}`, action: 'add', values });
+  const move = { method: 'POST', body: { to: target, count: 1 } };
+  t.match(await (await cluster.ask(slave, `/api/v1/queues/${queue}/move`, move)).json(), {
+    done: false,
+    reason: isMasterOld ? /cannot keep to the limits of queues/ : /left 1 message, because .queue.moved-. is full/,
+  });
   t.match(await call(`queues/${queue}/messages`, 'DELETE'), { messages: 1 });
   await call(`connections/${session}`, 'DELETE');
   t.match(await (await cluster.ask(master, '/api/v1/backup')).text(), '/queue/moved', 'a slave makes the backup');

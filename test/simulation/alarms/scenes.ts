@@ -56,6 +56,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     sendFrames('/queue/deaf', 3, '', 100_000),
   ];
   await complete(site, producer, frames.join(''));
+  (await connectTo(site, slave, 'client-id:flooder\n')).say(sendFrames('/queue/full'));
   await site.ask(slave, 'POST /api/v1/queues/paused/pause');
   await site.until('the last message', () => messagesOf(worker, '/queue/groups').length > 0);
   await complete(site, worker, subscribeFrame('/queue/groups', oneAtATime, 'second'));
@@ -74,7 +75,12 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     { subject: '/queue/lonely', reasons: ['no-consumer'], alarm: 'no-consumer' },
     { subject: '/queue/unasked', reasons: ['no-consumer'], alarm: 'no-consumer' },
     { subject: '/queue/paused', reasons: ['paused'], alarm: 'queue-paused' },
-    { subject: '/queue/full', reasons: ['queue-full'], alarm: 'queue-full' },
+    {
+      subject: '/queue/full',
+      reasons: ['queue-full'],
+      alarm: 'queue-full',
+      text: /Waiting to send: .*client-id flooder/,
+    },
     { subject: '/topic/behind', reasons: ['subscriber-behind'], alarm: 'subscriber-slow', text: culprit },
     { subject: '/topic/deaf', reasons: ['slow-socket'], alarm: 'subscriber-slow' },
     { subject: '/queue/stream.behind', reasons: ['reader-behind'], alarm: 'subscriber-slow', text: culprit },
@@ -99,6 +105,7 @@ async function stageJobAlone(site: Site, node: number, producer: SiteClient): Pr
 const clients: Scene = {
   name: 'clients',
   nodes: 3,
+  file: { limits: { sendWait: '1h' } },
   settings: () => ({
     destinations: [
       { match: '/queue/stream.>', stream: true },
