@@ -65,6 +65,7 @@ const columns: readonly Column<LinkView>[] = [
     key: 'peer',
     title: 'Broker',
     isWide: true,
+    isMinor: true,
     value: ({ peer }) => peer,
     cell: ({ peer }) => peer ?? 'never answered',
   },
