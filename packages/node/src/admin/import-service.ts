@@ -208,7 +208,12 @@ export class ImportService {
     const { reconciliations } = this.#ports.broker.replica.state.recoveries;
     const reconciled = last && running.messages.order !== null ? reconciliations.at(-1) : undefined;
     const messages = reconciled?.messages ?? running.reader.messages - running.messages.omitted;
-    if (failure === null) return { done: true, messages, ...(running.limits.length > 0 && { limits: running.limits }) };
+    // The dropped messages take no room. Their queues are unknown, so each limit counts what it takes at least.
+    const dropped = reconciled === undefined ? 0 : running.reader.messages - messages;
+    const limits = running.limits
+      .map((one) => ({ ...one, messages: one.messages - dropped }))
+      .filter((one) => one.messages > 0);
+    if (failure === null) return { done: true, messages, ...(limits.length > 0 && { limits }) };
     this.#drop(running.id);
     return failure;
   }
