@@ -58,7 +58,11 @@ t.test('queues can be administered through any node, and stay paused after a fai
   t.match(again.headers, { 'message-id': headers['message-id'], 'delivery-count': '1', destination: '/queue/orders' });
   const refused = await lockstep('delete', 'orders', '--admin', `127.0.0.1:${slave.adminPort}`);
   t.match([refused.code, refused.stderr], [1, /1 consumer has subscribed to \/queue\/orders/]);
-  t.equal(await run('delete', 'orders', '--force'), '/queue/orders deleted, with 1 message');
+  t.match(await lockstep('delete', 'orders', '--force', '--admin', `127.0.0.1:${slave.adminPort}`), {
+    code: 0,
+    stdout: '1 message of /queue/orders deleted',
+    stderr: '/queue/orders still exists, because it has 1 consumer',
+  });
   client.drop();
 });
 

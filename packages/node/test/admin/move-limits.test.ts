@@ -126,6 +126,12 @@ t.test('a single dead letter does not return to a full queue, and an import coun
   }
 });
 
+t.test('a move out of a stream loses nothing either', async (t) => {
+  const queues = await start({ stream: true, retain: 5 }, 5, []);
+  t.same(await queues.carryOut({ ...move, queue: target, to: source }), { done: true, messages: 5 });
+  t.match(await countAll(queues), { source: 5, target: 0, destroyed: 0 });
+});
+
 t.test('no message overtakes one that stays, unless that one can never fit', async (t) => {
   const queues = await start({ maxBytes: 20, whenFull: 'drop-oldest' }, 0, [21, 12, 9, 1]);
   t.match(await queues.carryOut(move), { messages: 1, stayed: 3 });

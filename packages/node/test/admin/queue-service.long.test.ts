@@ -170,7 +170,12 @@ t.test('a queue with consumers is deleted only by force', async (t) => {
     { done: true, messages: 2 },
     'the consumer holds the third message',
   );
-  t.same(await carryOut({ type: 'delete', queue: '/queue/q', forced: true }), { done: true, messages: 1 });
+  t.same(await carryOut({ type: 'delete', queue: '/queue/q', forced: true }), {
+    done: true,
+    messages: 1,
+    remains: true,
+    warning: '/queue/q still exists, because it has 1 consumer',
+  });
 });
 
 t.test('a purge continues when the log or the master is available again, but a move with a count fails', async (t) => {
