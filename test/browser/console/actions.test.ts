@@ -1,9 +1,12 @@
 /** Performs every action of the console once, and checks its warning and its result message. */
 import t from 'tap';
 
+import { lockstep } from '../../harness/program-runs.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
+import { RawClient } from '../../harness/raw-client.ts';
+import { until } from '../../harness/until.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
-import { createSampleData } from './sample-data.ts';
+import { createSampleData, send } from './sample-data.ts';
 
 const cluster = await ProcessCluster.start();
 const browser = await startBrowser();
@@ -16,6 +19,10 @@ const node = cluster.nodes[1]!;
 const [producer, worker] = await createSampleData(cluster.nodes[0]!.stompPort);
 const opened = await OpenConsole.at(browser, node);
 const { page } = opened;
+
+function operate(...args: readonly string[]): ReturnType<typeof lockstep> {
+  return lockstep(...args, '--admin', `127.0.0.1:${node.adminPort}`);
+}
 
 async function depthOf(queue: string): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/queues/${queue}`);
@@ -79,6 +86,51 @@ t.test('the console returns dead letters to their original queue', async (t) => 
   t.equal((await opened.confirm('Retry')).told, '0 dead letters of /queue/orders moved back.');
 });
 
+t.test('a move leaves what does not fit, unless the operator ignores the limit', async (t) => {
+  await operate('policies', 'set', '/queue/small', 'maxMessages=5', 'whenFull=drop-oldest', '--yes');
+  producer!.say(send('/queue/many', 'x').repeat(7) + send('/queue/many', 'x', ['receipt:many']));
+  await producer!.receipt('many');
+  await opened.go('queue/many');
+  await opened.press('Move…');
+  await page.getByLabel('To queue').fill('small');
+  await opened.press('Move');
+  const alert = page.getByRole('dialog').getByRole('alert');
+  await alert.getByText('5 messages moved').waitFor();
+  t.match(await alert.innerText(), /eft 3 messages, because .queue.small is full \(maxMessages: 5\)/);
+  t.same([await depthOf('many'), await depthOf('small')], [3, 5]);
+  t.match(await operate('move', 'many', 'small'), { code: 4, stdout: /^0 messages moved/, stderr: /left 3 messages/ });
+  await page.getByLabel('Ignore limits').check();
+  await opened.press('Move');
+  await page.getByText(/^Warning: 3 messages went beyond the limit .* destroys its oldest/).waitFor();
+  t.equal(await depthOf('many'), 0);
+});
+
+t.test('a queue names the producer whose SENDs wait, and one that connects for each message', async (t) => {
+  await operate('policies', 'set', '/queue/flooded', 'maxMessages=2', '--yes');
+  const flooder = await RawClient.open(cluster.nodes[2]!.stompPort);
+  flooder.say(`CONNECT\naccept-version:1.2\nhost:h\nclient-id:flooder\n\n\0${send('/queue/flooded', 'x').repeat(9)}`);
+  await opened.go('queue/flooded');
+  await page.getByRole('row', { name: /flooder.*waits/ }).waitFor();
+  await page
+    .getByText(/Waiting to send: session .*client-id flooder/)
+    .first()
+    .waitFor();
+  await opened.go('connections?search=flooded');
+  await page.getByRole('row', { name: /flooder.*waits/ }).waitFor();
+  flooder.socket.destroy();
+
+  await opened.go('queue/small');
+  const row = page.getByRole('row', { name: /127.0.0.1 ended connections/ });
+  await until('the producer without a connection', async () => {
+    const once = await RawClient.connected(cluster.nodes[2]!.stompPort);
+    once.say(`${send('/queue/small', 'x')}DISCONNECT\nreceipt:bye\n\n\0`);
+    await once.receipt('bye');
+    once.socket.destroy();
+    return row.isVisible();
+  });
+  t.equal(await row.count(), 1);
+});
+
 t.test('a message sent from the topic page reaches the subscribers', async (t) => {
   await opened.go('topic/prices.gold');
   await opened.press('Send…');
@@ -120,8 +172,19 @@ t.test('the console can transfer mastership, remove a node and add a node', asyn
   await page.getByRole('button', { name: 'Remove… z' }).waitFor();
 });
 
+t.test('the first user ends no session, but makes the login necessary', async (t) => {
+  await opened.go('users');
+  await opened.press('Add a user…');
+  await page.getByLabel('Name', { exact: true }).fill('first');
+  await page.locator('[name=password]').fill('a long password');
+  await opened.press('Show the effect');
+  await page.getByRole('button', { name: 'Save', disabled: false }).click();
+  await page.getByLabel('Passcode').waitFor();
+  t.equal(await page.locator('.login .warn').innerText(), 'The broker now has users, so you must log in.');
+});
+
 t.test('the browser reported no errors during the actions', async (t) => {
   // During a change of master, the broker may refuse requests, and the browser reports that.
-  const own = opened.browserErrors.filter((text) => !/status of (404|409|503)/.test(text));
+  const own = opened.browserErrors.filter((text) => !/status of (401|404|409|503)|INCOMPLETE_CHUNKED/.test(text));
   t.same(own, []);
 });

@@ -68,6 +68,30 @@ t.test('the page of schedules shows the zone and the next run, and removes a sch
   await opened.close();
 });
 
+t.test('the whole xid of a branch is readable in every window', async (t) => {
+  const xid = `131077:${'0a'.repeat(36)}:${'0b'.repeat(20)}`;
+  const amounts = [{ destination: `/queue/${longName}`, messages: 2 }];
+  const branch = {
+    id: '7',
+    xid,
+    user: 'ann',
+    clientId: null,
+    state: 'revived',
+    preparedMs: 1,
+    received: amounts,
+    sent: amounts,
+  };
+  for (const [look, options] of Object.entries(looks)) {
+    const opened = await OpenConsole.at(browser, cluster.nodes[1]!, options);
+    await opened.page.route('**/api/v1/xa*', (route) => route.fulfill({ json: [branch] }));
+    await opened.go('xa');
+    const { width, height } = (await opened.page.getByText(xid).boundingBox())!;
+    t.ok(width > 200 && height < 120, `${look}: ${width} by ${height}`);
+    t.same([await opened.cutTexts(), await opened.overflow(), await opened.accessibilityProblems()], [[], 0, []], look);
+    await opened.close();
+  }
+});
+
 t.test('the charts of the overview begin with the node’s history', async (t) => {
   const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
   const atMs = Date.now() - 1_800_000;
@@ -90,6 +114,27 @@ t.test('the queue page links to the manual, which is accessible and fits a phone
   t.same(await opened.accessibilityProblems(), []);
   t.equal(await opened.overflow(), 0);
   t.same(opened.browserErrors, []);
+  await opened.close();
+});
+
+t.test('the search of the manual ranks the right page high, and Back returns to its results', async (t) => {
+  const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
+  const { page } = opened;
+  await page.getByRole('link', { name: 'Manual' }).click();
+  const field = page.locator('header input');
+  for (const [query, address] of [
+    ['failover', 'operate/failover.md'],
+    ['TLS', 'operate/security.md'],
+    ['reset a password', 'operate/security.md#change-a-password'],
+  ] as const) {
+    await field.fill(query);
+    const link = page.locator(`.results li:nth-child(-n+3) a[href*="${address}"]`).first();
+    await link.click();
+    await page.waitForURL((url) => url.href.includes(address));
+    await page.goBack();
+    await link.waitFor();
+    t.equal(await field.inputValue(), query);
+  }
   await opened.close();
 });
 

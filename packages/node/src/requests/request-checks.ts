@@ -21,6 +21,7 @@ import { parseSelector, Selector } from '@lockstep/core';
 import type {
   ComparisonQuery,
   LossForecast,
+  MoveExcess,
   QueueContents,
   QueueLoss,
   QueueStatus,
@@ -61,6 +62,7 @@ import type {
   NodeClientsView,
   NodeSubscription,
   Reason,
+  WaitingProducer,
 } from '../explain/types.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type {
@@ -99,6 +101,7 @@ export const isListQuery: JsonCheck<ListQuery> = withFields<ListQuery>({
   prefixes: orAbsent(isTexts),
   hosts: orAbsent(isTexts),
   withEmptied: orAbsent(isFlag),
+  ended: orAbsent(isFlag),
 });
 
 export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
@@ -127,11 +130,20 @@ const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<u
   resume: withFields({ queue: isQueueName }),
   delete: withFields({ queue: isQueueName, forced: isFlag, ofRemovedHost: orAbsent(isFlag) }),
 };
+const tally = orAbsent(
+  withFields<admin.SavedTally>({
+    messages: isCount,
+    queues: arrayOf(
+      withFields<MoveExcess>({ queue: isText, messages: isCount, limit: isText, effect: isName, isFull: isFlag }),
+    ),
+  }),
+);
 const isCursor = withFields<admin.QueueAdminCursor>({
   queue: isText,
   from: isCount,
   through: isCount,
   left: orNull(isCount),
+  tally,
 });
 export const isQueueStepRequest: JsonCheck<admin.QueueStepRequest> = withFields<admin.QueueStepRequest>({
   order: (json): json is admin.QueueAdminRequest =>
@@ -146,6 +158,7 @@ export const isQueueStep: JsonCheck<admin.QueueAdminStep> = either(
     messages: isCount,
     next: orNull(isCursor),
     withoutOrigin: orAbsent(isCount),
+    tally,
     unknownQueue,
   }),
   withSomeFields<admin.QueueAdminStep & { done: false }>({
@@ -207,6 +220,7 @@ export const isConnection: JsonCheck<ConnectionView> = withSomeFields<Connection
   user: orNull(isText),
   groups: orAbsent(isTexts),
   sendsTo: orAbsent(isRates),
+  waitsFor: orAbsent(isTexts),
 });
 export const isSubscription: JsonCheck<SubscriptionView> = withSomeFields<SubscriptionView>({
   destination: isText,
@@ -378,6 +392,7 @@ export const isClientsView: JsonCheck<NodeClientsView> = withSomeFields<NodeClie
     withSomeFields<NodeSubscription>({ session: isText, unsentBytes: isNumber, ...waitingFields }),
   ),
   drops: arrayOf(isTopicDrop),
+  producers: orAbsent(arrayOf(withSomeFields<WaitingProducer>({ session: isText }))),
 });
 export const isDepartures: JsonCheck<Departures> = withFields({
   links: arrayOf(

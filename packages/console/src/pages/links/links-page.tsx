@@ -54,7 +54,7 @@ function askFor(work: Work, link: LinkView): void {
 }
 
 const columns: readonly Column<LinkView>[] = [
-  { key: 'name', title: 'Link', value: ({ name }) => name, cell: ({ name }) => <b>{name}</b> },
+  { key: 'name', title: 'Link', isWide: true, value: ({ name }) => name, cell: ({ name }) => <b>{name}</b> },
   {
     key: 'state',
     title: 'State',
@@ -65,6 +65,7 @@ const columns: readonly Column<LinkView>[] = [
     key: 'peer',
     title: 'Broker',
     isWide: true,
+    isMinor: true,
     value: ({ peer }) => peer,
     cell: ({ peer }) => peer ?? 'never answered',
   },
