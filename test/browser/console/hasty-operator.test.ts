@@ -188,6 +188,33 @@ t.test('a first message creates its queue, and is stored once if its answer is l
   t.equal(await depthOf('second'), 1);
 });
 
+t.test('the same body in a new dialog is a new message, also after a lost answer', async (t) => {
+  await opened.go('queue/again');
+  await opened.press('Send…');
+  await page.route('**/*again/messages', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await opened.press('Send');
+  await shows('the broker recognises a repetition');
+  await opened.press('Cancel');
+  t.match(await run('purge', 'again'), { stdout: /^1 message purged/ });
+  await opened.press('Send…');
+  await opened.confirm('Send');
+  t.equal(await depthOf('again'), 1);
+});
+
+t.test('a dialog that is closed and opened again at once appears', async (t) => {
+  await opened.go('queue/first');
+  for (const opener of ['.head .actions button', '.messages tbody button']) {
+    await page.locator(opener).first().click();
+    await dialog.waitFor();
+    await page.evaluate(`document.querySelector('dialog').dataset.old = 'yes';
+      document.querySelector('dialog').close();
+      document.querySelector('${opener}').click()`);
+    await t.resolves(page.locator('dialog[open]:not([data-old])').waitFor(), opener);
+    await page.keyboard.press('Escape');
+    await page.locator('dialog').waitFor({ state: 'detached' });
+  }
+});
+
 t.test('a new policy or permission belongs to the selected host', async (t) => {
   await fill('/queue/orders', 50);
   await fill('/queue/orders', 12, await connectToHost(node, 'ann', 'shop'));
@@ -222,6 +249,14 @@ t.test('an entry moves to another host, unless that has one with the same patter
     { host: 'shop', match: '/queue/orders', maxMessages: 10, whenFull: 'drop-oldest' },
     { host: 'lab', match: '/queue/orders', maxDeliveries: 3 },
   ]);
+});
+
+t.test('rights in a virtual host that does not admit the user are marked', async (t) => {
+  t.match(await run('permissions', 'set', '/queue/lent', 'read=shop', '--host', 'lab', '--yes'), { code: 0 });
+  await opened.go('users');
+  const marked = page.getByRole('listitem').filter({ hasText: 'cannot log in there' });
+  t.match(await marked.first().innerText(), /^.queue.lent \(host lab\) read/);
+  t.equal(await marked.filter({ hasText: 'host shop' }).count(), 0);
 });
 
 t.test('an earlier password returns only if the user asks for it', async (t) => {
@@ -273,6 +308,8 @@ t.test('a durable subscription with a subscriber is not called deleted', async (
   await fill('/topic/news', 1);
   await opened.go('subscriptions');
   await page.getByRole('link', { name: /reader/ }).click();
+  await page.getByRole('button', { name: 'Purge…' }).waitFor();
+  t.equal(await page.getByRole('button', { name: 'Send…' }).count(), 0);
   await opened.press('Delete…');
   await shows(/cannot be deleted: it would go on collecting \/topic\/news/);
   t.ok(await dialog.getByRole('button', { name: 'Delete' }).isDisabled());
@@ -284,6 +321,46 @@ t.test('a durable subscription with a subscriber is not called deleted', async (
   await subscriber.leave();
   await opened.press('Show the effect');
   t.match(await opened.confirm('Delete'), { warned: /subscription ends/, told: /is deleted\.$/ });
+});
+
+t.test('the messages of an absent durable subscriber wait in its topic', async (t) => {
+  const subscriber = await connectToHost(node, 'dee', '/', { 'client-id': 'shop.eu' });
+  await subscriber.subscribe('/topic/stock', { 'activemq.subscriptionName': 'reader' });
+  await subscriber.leave();
+  await fill('/topic/stock', 7);
+  await opened.go('topics');
+  await t.resolves(page.getByRole('row', { name: /^stock 0 1 \S+ \S+ 7 70 B/ }).waitFor());
+});
+
+t.test('a durable subscription is found and shown by its client-id', async (t) => {
+  await opened.go('subscriptions?search=shop.eu');
+  t.equal(await page.getByRole('link', { name: 'shop.eu.reader' }).getAttribute('title'), '/dsub/shop_2eeu.reader');
+});
+
+t.test('a queue with a consumer is not called deleted', async (t) => {
+  const consumer = await connectToHost(node, 'dee', '/');
+  await consumer.subscribe('/queue/used', { ack: 'client' });
+  await fill('/queue/used', 2);
+  await preview('queue/used', 'Delete…', 'The queue remains for as long as it has consumers');
+  t.equal((await opened.confirm('Delete')).told, '2 messages of /queue/used deleted. It still exists.');
+  await consumer.leave();
+});
+
+t.test('a dead letter of an ended subscription has no button to retry it', async (t) => {
+  const subscriber = await connectToHost(node, 'dee', '/', { 'client-id': 'gone' });
+  await subscriber.subscribe('/topic/late', { 'activemq.subscriptionName': 'reader', ack: 'client-individual' });
+  await producer.send('/topic/late', 'an orphan');
+  await subscriber.confirm('NACK', { id: (await subscriber.message('an orphan')).headers['ack']!, requeue: 'false' });
+  await subscriber.leave();
+  t.match(await run('delete', '/dsub/gone.reader'), { code: 0 });
+  await opened.go('queue/ActiveMQ.DLQ');
+  await page
+    .getByRole('row', { name: /an orphan/ })
+    .getByRole('button')
+    .click();
+  await dialog.getByRole('button', { name: 'Delete this message…' }).waitFor();
+  t.equal(await dialog.getByRole('button', { name: /Retry/ }).count(), 0);
+  await opened.press('Close');
 });
 
 t.test('the page of the API sends a request, and a change only after a question', async (t) => {

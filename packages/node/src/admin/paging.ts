@@ -1,5 +1,14 @@
 import type { Page } from '@lockstep/api';
-import { hostOf, partitionPoint, plainName, runInTurns, sortInSteps, withoutTemporarySecrets } from '@lockstep/kernel';
+import {
+  hostOf,
+  isDurableQueue,
+  unescapeNamePart,
+  partitionPoint,
+  plainName,
+  runInTurns,
+  sortInSteps,
+  withoutTemporarySecrets,
+} from '@lockstep/kernel';
 import type { Clock, Steps, Timer } from '@lockstep/kernel';
 
 /** Selects a part of a long list. */
@@ -22,6 +31,8 @@ export interface ListQuery {
   readonly prefixes?: readonly string[];
   /** For queues: also those that have been emptied (`StatusReader.recentQueueNames`). */
   readonly withEmptied?: boolean;
+  /** For connections: list the `EndedProducers` instead. A node of 0.11.0 lists its connections all the same. */
+  readonly ended?: boolean;
 }
 
 /** A query that this node answers itself. It is never sent to another node, so it can contain a function. */
@@ -47,6 +58,11 @@ interface SortedRow<Row> {
 }
 
 type SortPosition = Pick<SortedRow<unknown>, 'value' | 'key'>;
+
+/** The name of a durable subscription has escapes, as in `shop_2eeu`. A search also finds what the client has written. */
+function withReadableName(text: string): string {
+  return isDurableQueue(text) ? `${text} ${unescapeNamePart(text)}` : text;
+}
 
 /**
  * Builds a page from any number of rows in any order, and keeps only a few pages of them in memory. Rows with equal
@@ -77,7 +93,7 @@ export class PageMaker<Row extends object> {
     if (this.#hosts?.has(this.#kind.hostOf?.(row) ?? hostOf(keyOf(row))) === false) return;
     if (this.#words.length > 0) {
       const text = textsOf(row)
-        .map((one) => one && plainName(withoutTemporarySecrets(one)))
+        .map((one) => one && withReadableName(plainName(withoutTemporarySecrets(one))))
         .join(' ')
         .toLowerCase();
       if (!this.#words.every((word) => text.includes(word))) return;

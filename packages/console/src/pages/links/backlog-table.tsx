@@ -47,13 +47,18 @@ function askToHandOver(backlog: RemoteBacklogView): void {
   const broker = nameOf(backlog);
   openDialog({
     title: `Hand over what waits for broker ${broker}`,
-    text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones. Other messages stay here.',
+    text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones, and within their limits. Other messages stay here.',
     action: 'Hand over',
     carryOut: async () => {
-      await ask('POST', pathOf(backlog, '/hand-over'), {});
-      return `Broker ${broker} now gets the messages that it wants.`;
+      const { warning } = (await ask<Pick<QueueAdminDone, 'warning'>>('POST', pathOf(backlog, '/hand-over'), {})).value;
+      return `Broker ${broker} now gets the messages that it wants.${warning === undefined ? '' : ` Warning: ${warning}`}`;
     },
   });
+}
+
+/** Formats the messages of queues together with `others`. */
+function withQueuesText({ queueMessages = 0, unclaimedMessages = 0 }: RemoteBacklogView, others: number): string {
+  return `${unclaimedMessages > 0 ? 'up to ' : ''}${numberText(others + queueMessages + unclaimedMessages)}`;
 }
 
 const columns: readonly Column<RemoteBacklogView>[] = [
@@ -62,14 +67,14 @@ const columns: readonly Column<RemoteBacklogView>[] = [
     key: 'messages',
     title: 'Messages',
     isNumber: true,
-    cell: ({ messages, queueMessages = 0 }) => numberText(messages + queueMessages),
+    cell: (backlog) => withQueuesText(backlog, backlog.messages),
   },
   {
     key: 'ofQueues',
     title: 'Of queues',
     isNumber: true,
     isMinor: true,
-    cell: ({ queueMessages = 0 }) => numberText(queueMessages),
+    cell: (backlog) => withQueuesText(backlog, 0),
   },
   {
     key: 'ofTopics',
@@ -111,6 +116,11 @@ export function BacklogTable(): JSX.Element {
           <section>
             <h2>Messages for brokers that can’t be reached</h2>
             <Table label="Brokers that can’t be reached" columns={columns} items={value} idOf={nameOf} none="" />
+            {value.some(({ unclaimedMessages }) => unclaimedMessages !== undefined) && (
+              <p class="quiet">
+                “Up to”: the link has been down since this master began, so it counts all queues without a consumer.
+              </p>
+            )}
           </section>
         )
       }
