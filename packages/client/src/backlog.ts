@@ -11,6 +11,12 @@ export class Backlog<Item> {
     return this.#items.slice(this.#next) as Item[];
   }
 
+  takeAll(): Item[] {
+    const { all } = this;
+    [this.#items, this.#next] = [[], 0];
+    return all;
+  }
+
   push(item: Item): void {
     this.#items.push(item);
   }

@@ -6,6 +6,9 @@ import type { OutgoingFrame, ProgramConnection } from './connection/client-conne
 /** Room for the header `receipt`, the command and the blank line. */
 const frameOverheadBytes = 40;
 
+/** What a dead letter of Lockstep keeps of an error, in UTF-8. A colon or a backslash counts twice. */
+export const storedErrorBytesMax = 960;
+
 /** What a broker can do, according to its CONNECTED. */
 export class BrokerAbilities {
   /**
@@ -20,6 +23,8 @@ export class BrokerAbilities {
   readonly permitsKeys: boolean;
   /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
   readonly continuesAfterRefusal: boolean;
+  /** An error of this length fits into the headers of a NACK. */
+  readonly errorCharactersMax: number;
   readonly #server: string;
   readonly #bodyBytesMax: number;
   readonly #headerBytesMax: number;
@@ -37,6 +42,7 @@ export class BrokerAbilities {
     this.#bodyBytesMax = limit('max-body-bytes');
     this.#headerBytesMax = limit('max-header-bytes');
     this.#headersMax = limit('max-headers');
+    this.errorCharactersMax = this.isLockstep && this.#headerBytesMax >= 4096 ? storedErrorBytesMax : 256;
   }
 
   /** The error for a call that this broker would not obey. */

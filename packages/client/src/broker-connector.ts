@@ -10,11 +10,14 @@ import type { ClientConnectionOptions, ProgramConnection } from './connection/cl
 const shortConnectionMs = 1000;
 /** A broker may refuse a reconnect while it still has the old connection, for instance with the same `client-id`. */
 const refusedReconnectsMax = 10;
+const defaultDelayMsMax = 30_000;
 
 export interface BrokerConnectorPorts {
   readonly connection: ClientConnectionOptions;
   /** A uniform integer in [0, bound). */
   readonly randomBelow: (bound: number) => number;
+  /** The delay stops growing at about this value while no broker can be reached, unless the URI has its own limits. */
+  readonly unreachableDelayMs: number | undefined;
   /** An attempt has failed at all addresses, and another one follows. */
   readonly onFailedAttempt: (error: StompClientError) => void;
 }
@@ -88,6 +91,8 @@ export class BrokerConnector {
       const isLast = attemptsMax >= 0 && this.#failedAttempts >= attemptsMax;
       if (isRefused || (isLast && (attemptsMax > 0 || result.code !== 'refused'))) throw result;
       this.#ports.onFailedAttempt(result);
+      // With a limit of attempts, shorter delays would make the client give up sooner.
+      if (result.code === 'unreachable' && attemptsMax < 0) this.#shortenDelay();
       await this.#delay();
     }
   }
@@ -146,9 +151,20 @@ export class BrokerConnector {
     return [...known.filter((broker) => !isLast(broker)), ...known.filter(isLast)];
   }
 
+  /** The jitter keeps the clients of a broker from returning all at once. */
+  #shortenDelay(): void {
+    const { unreachableDelayMs: usualMs, randomBelow } = this.#ports;
+    const { maxReconnectDelayMs, initialReconnectDelayMs } = this.#uri;
+    if (usualMs === undefined || maxReconnectDelayMs !== null || initialReconnectDelayMs >= usualMs) return;
+    this.#delayMs = Math.min(this.#delayMs, usualMs * 0.75 + randomBelow(usualMs / 2));
+  }
+
   #delay(): Promise<void> {
     const delayMs = this.#delayMs;
-    this.#delayMs = Math.min(Math.max(1, delayMs) * this.#uri.backOffMultiplier, this.#uri.maxReconnectDelayMs);
+    this.#delayMs = Math.min(
+      Math.max(1, delayMs) * this.#uri.backOffMultiplier,
+      this.#uri.maxReconnectDelayMs ?? defaultDelayMsMax,
+    );
     return new Promise((resolve) => {
       const timer = this.#ports.connection.clock.setTimer(delayMs, resolve);
       this.#wake = () => {

@@ -6,7 +6,7 @@ import type { ConnectOptions } from './api/connecting.ts';
 import type { StompClient } from './api/stomp-client.ts';
 
 export { levelOfUser } from '@lockstep/stomp-server/codec';
-export { HandlerError, StompClientError } from './connection/client-error.ts';
+export { HandlerError, StompClientError, UnrecoverableError } from './connection/client-error.ts';
 export { connectWithJobs as connect };
 
 async function connectWithJobs(uri: string, options: ConnectOptions = {}): Promise<StompClient> {

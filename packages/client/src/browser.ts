@@ -1,5 +1,5 @@
 /** The small client for browsers. It has the exports and the types of `index.ts`, and refuses the calls of `jobs`. */
-import { StompClientError } from './connection/client-error.ts';
+import { isUnrecoverable, StompClientError } from './connection/client-error.ts';
 import { FailoverClient } from './failover-client.ts';
 import { messageOfError } from './outgoing-message.ts';
 import { runtimeForPage } from './runtime/browser-runtime.ts';
@@ -9,7 +9,7 @@ import type { WorkOptions } from './api/workers.ts';
 import type { JobAttempt, JobHandler } from './client-workers.ts';
 
 export { levelOfUser } from '@lockstep/stomp-server/codec';
-export { HandlerError, StompClientError } from './connection/client-error.ts';
+export { HandlerError, StompClientError, UnrecoverableError } from './connection/client-error.ts';
 export { connectInBrowser as connect };
 
 function refuse(): never {
@@ -17,6 +17,7 @@ function refuse(): never {
 }
 
 class PageClient extends FailoverClient implements StompClient {
+  readonly queue = refuse;
   readonly submit = refuse;
   readonly job = refuse;
   readonly schedule = refuse;
@@ -26,14 +27,14 @@ class PageClient extends FailoverClient implements StompClient {
   protected noteChange(): void {}
 
   protected attemptOf(handler: JobHandler, options: WorkOptions): JobAttempt {
-    if (options.timeoutMs !== undefined) refuse();
+    if (options.timeoutMs !== undefined || options.storedError !== undefined) refuse();
     return async (job, worker) => {
       try {
         await handler(job);
         return 'done';
       } catch (thrown) {
         worker.noteFailure(job, thrown);
-        return { requeue: options.attempts !== 1, error: messageOfError(thrown) };
+        return { requeue: options.attempts !== 1 && !isUnrecoverable(thrown), error: messageOfError(thrown) };
       }
     };
   }

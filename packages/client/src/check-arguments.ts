@@ -51,6 +51,7 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
     attempts: true,
     retryDelayMs: true,
     timeoutMs: true,
+    storedError: true,
     prefetch: true,
     headers: true,
     signal: true,

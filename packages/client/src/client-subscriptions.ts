@@ -5,6 +5,7 @@ import { readOffset } from './incoming-message.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { isDurable } from './topic-gaps.ts';
+import { windowMessagesMax } from './void-deliveries.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { StreamPlace, SubscribeOptions } from './api/receiving.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
@@ -76,13 +77,16 @@ export class ClientSubscriptions {
     if (this.#ending.has(askedId)) await this.#ending.get(askedId);
     checkNotAborted(signal);
     const id = this.#active.has(askedId) ? this.#replaceId(call, askedId, ownId, given) : askedId;
+    const isWindowChosen = choosesWindow(destination, given);
+    const { prefetch = defaultPrefetch } = options;
+    const windowMessages = (!isWindowChosen && prefetch) || windowMessagesMax;
     const stream = new MessageStream(id, destination, ack, this.#clock, {
       acknowledge: this.#acknowledge,
       drain: () => this.#drain(id),
+      findPrefetch: () => (this.#broker().isLockstep ? windowMessages : null),
       unsubscribe: () => this.#remove(id),
     });
     const { isLockstep } = this.#broker();
-    const isWindowChosen = choosesWindow(destination, given);
     if (stream.automaticAcks !== null) stream.automaticAcks.isWindowChosen = isWindowChosen;
     const more = ack === 'auto' ? automaticAckHeaders(given, isWindowChosen, isLockstep) : given;
     const headers = subscribeHeaders(call, id, destination, options, more);

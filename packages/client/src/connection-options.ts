@@ -8,6 +8,8 @@ export interface ClientRuntime extends Pick<ClientConnectionOptions, 'clock' | '
   readonly wallMs: () => number;
   /** A uniform integer in [0, bound). */
   readonly randomBelow: (bound: number) => number;
+  /** See `BrokerConnectorPorts`. */
+  readonly unreachableDelayMs?: number;
   /** A text that no other client has, for `duplicate-id`. */
   readonly createId: () => string;
   /** Destroys every socket of this client, also those that still connect, and resolves when they are closed. */

@@ -113,6 +113,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     this.#connector = new BrokerConnector(parsed, {
       connection: { ...toConnectionOptions(options, runtime), ...(this.#getToken && { passcode: this.#getToken }) },
       randomBelow: (bound) => runtime.randomBelow(bound),
+      unreachableDelayMs: runtime.unreachableDelayMs,
       onFailedAttempt: (error) => this.#notify(() => options.onDisconnected?.(error)),
     });
   }
@@ -298,15 +299,17 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     );
   }
 
+  async reject(message: IncomingMessage, headers: HeaderList): Promise<boolean> {
+    const frame = this.#settleFrame(message, 'NACK', headers);
+    if (frame === null) return false;
+    return this.enqueue({ frames: [frame], isRepeatable: false }).then(
+      () => true,
+      (error: StompClientError) => (error.code === 'refused' ? Promise.reject(error) : false),
+    );
+  }
+
   async #rejectInTopic(message: IncomingMessage, headers: HeaderList, stream: MessageStream): Promise<boolean> {
-    const send = async (given: HeaderList): Promise<boolean> => {
-      const frame = this.#settleFrame(message, 'NACK', given);
-      if (frame === null) return false;
-      return this.enqueue({ frames: [frame], isRepeatable: false }).then(
-        () => true,
-        (error: StompClientError) => (error.code === 'refused' ? Promise.reject(error) : false),
-      );
-    };
+    const send = (given: HeaderList): Promise<boolean> => this.reject(message, given);
     try {
       // `onError` may stop the worker, which must find the message marked as rejected.
       await Promise.resolve();

@@ -14,6 +14,8 @@ export interface MessageSettler {
   /** Whether the connection with that number is still open. */
   isCurrent(epoch: number): boolean;
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean>;
+  /** Sends a NACK that leaves the client's records of the message as they are. Resolves like `settle`. */
+  reject(message: IncomingMessage, headers: HeaderList): Promise<boolean>;
   runOf(job: IncomingMessage): Pick<Job, 'signal' | 'progress'>;
 }
 
@@ -44,6 +46,8 @@ export interface SourceSubscription {
 /** Marks a request that its caller has sent before. Brokers do not pass on a sender's `redelivered`. */
 export const REPEATED_REQUEST = 'request-repeated';
 
+export const JOB_ID_HEADER = 'job-handle';
+
 export const RELEASE: NackOptions = { headers: { action: 'release' } };
 /** Gives up a delivery that the broker has taken back, and shows it that a worker which has timed out is free again. */
 export const FORGET: NackOptions = { headers: { action: 'forget' } };
@@ -59,7 +63,8 @@ export class IncomingMessage implements Job {
   readonly #sender: SourceSubscription['sender'];
   #headers: ReadonlyMap<string, string> | null = null;
   #settled: Promise<boolean> | null = null;
-  #isRepetition = false;
+  /** The client itself offers this delivery once more: see `repeat`. */
+  isRepetition = false;
   readonly source: SourceSubscription;
   /** The program has called `nack`, or has committed one. */
   isRejected = false;
@@ -133,7 +138,7 @@ export class IncomingMessage implements Job {
   }
 
   get redelivered(): boolean {
-    if (this.#isRepetition) return true;
+    if (this.isRepetition) return true;
     return this.#frame.header('redelivered') === 'true' || this.#frame.header(REPEATED_REQUEST) === 'true';
   }
 
@@ -144,6 +149,10 @@ export class IncomingMessage implements Job {
 
   get key(): string | null {
     return this.#frame.header('lockstep-message-key') ?? null;
+  }
+
+  get handleId(): string | null {
+    return this.#frame.header(JOB_ID_HEADER) ?? null;
   }
 
   /** Outside of a stream, the header for the offset can only come from the sender, and is ignored. */
@@ -194,6 +203,21 @@ export class IncomingMessage implements Job {
     return JSON.parse(this.text());
   }
 
+  /** What logs show of the message. */
+  toJSON(): object {
+    const { id, handleId, destination, attempt } = this;
+    return { id, handleId, destination, attempt, data: dataOf(this), headers: Object.fromEntries(this.headers) };
+  }
+
+  static {
+    // For `console.log` of Node.js.
+    Object.defineProperty(this.prototype, Symbol.for('nodejs.util.inspect.custom'), {
+      value(this: IncomingMessage) {
+        return this.toJSON();
+      },
+    });
+  }
+
   ack(): Promise<boolean> {
     this.#settled ??= this.#settler.settle(this, 'ACK', NO_HEADERS);
     return this.#settled;
@@ -201,6 +225,7 @@ export class IncomingMessage implements Job {
 
   async nack(options: NackOptions = {}): Promise<boolean> {
     if (this.#settled !== null) return this.#settled;
+    if (this.isKeptBy(options)) return this.#settler.reject(this, toHeaderList(options.headers));
     this.#settled = this.#settler.settle(this, 'NACK', this.rejectionHeaders(options));
     this.isRejected = true;
     return this.#settled;
@@ -217,7 +242,7 @@ export class IncomingMessage implements Job {
   repeat(): IncomingMessage {
     this.isOfferedAgain = true;
     const repetition = new IncomingMessage(this.#frame, this.source, this.epoch, this.#settler);
-    repetition.#isRepetition = true;
+    repetition.isRepetition = true;
     repetition.followsLoss = this.followsLoss;
     return repetition;
   }
@@ -239,9 +264,15 @@ export class IncomingMessage implements Job {
     this.isRejected = false;
   }
 
-  /** @throws StompClientError */
-  rejectionHeaders(options: NackOptions): HeaderList {
+  /** Whether a NACK with these options only makes room in the prefetch window. @throws StompClientError `misuse` */
+  isKeptBy(options: NackOptions): boolean {
     checkOptions('nack', options);
+    // Other brokers do not know the header, and take the message back.
+    return this.#settler.broker.isLockstep && actionOf(options) === 'keep';
+  }
+
+  /** The caller has checked the options. @throws StompClientError */
+  rejectionHeaders(options: NackOptions): HeaderList {
     const { requeue = true, delayMs, error } = (this.rejection = options);
     const headers = [...toHeaderList(options.headers)];
     if (!requeue) headers.unshift(['requeue', 'false']);
@@ -249,10 +280,23 @@ export class IncomingMessage implements Job {
     // this new delivery, which has not run, so it must not count as another failure.
     else if (delayMs === undefined && this.#settler.broker.isLockstep && this.source.hasCopyOf?.(this) === true)
       headers.push(['action', 'release']);
-    if (error !== undefined) headers.push(errorHeader(error));
+    if (error !== undefined) headers.push(errorHeader(error, this.#settler.broker));
     if (delayMs === undefined) return headers;
     if (!requeue) throw new StompClientError('misuse', 'nack: a message with requeue: false cannot have delayMs');
     return [['delay', formatDelay('nack', delayMs, this.#settler.broker, 'Call nack without delayMs.')], ...headers];
+  }
+}
+
+export function actionOf(nack: NackOptions): string | undefined {
+  return toHeaderList(nack.headers).find(([name]) => name === 'action')?.[1];
+}
+
+/** The value of the body, or its text if that is not JSON. */
+export function dataOf(message: Pick<Job, 'json' | 'text'>): unknown {
+  try {
+    return message.json();
+  } catch {
+    return message.text();
   }
 }
 

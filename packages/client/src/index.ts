@@ -7,10 +7,27 @@
 export { connect } from './connect.ts';
 export { levelOfUser } from '@lockstep/stomp-server/codec';
 export type { ErrorCode } from '@lockstep/stomp-server/codec';
-export { HandlerError, StompClientError } from './connection/client-error.ts';
+export { HandlerError, StompClientError, UnrecoverableError } from './connection/client-error.ts';
 export type { StompClientErrorCode } from './connection/client-error.ts';
 export type { ClientTlsOptions, CloseOptions, ConnectOptions } from './api/connecting.ts';
-export type { JobHandle, JobStatus, ScheduleOptions, SubmitOptions } from './api/jobs.ts';
+export type {
+  JobHandle,
+  JobStatus,
+  QueueScheduleOptions,
+  ScheduleOptions,
+  StoredError,
+  SubmitOptions,
+} from './api/jobs.ts';
+export type {
+  FailedJob,
+  JobQueue,
+  JobRejection,
+  QueueJob,
+  QueueOptions,
+  RetryCounts,
+  SchemaIssue,
+  StandardSchema,
+} from './api/queues.ts';
 export type {
   ClientSubscription,
   NackOptions,

@@ -2,6 +2,7 @@ import { AutomaticAcks } from './automatic-acks.ts';
 import { Backlog } from './backlog.ts';
 import { FORGET, RELEASE } from './incoming-message.ts';
 import { isTopicAddress } from './topic-gaps.ts';
+import { findVoidDeliveries } from './void-deliveries.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api/receiving.ts';
 import type { HeaderList } from './connection/client-connection.ts';
@@ -19,6 +20,8 @@ export interface MessageStreamEvents {
   acknowledge(message: IncomingMessage): boolean;
   /** Asks the broker for no more messages. Returns false if the broker does not know `drain`, as other products do not. */
   drain(): boolean;
+  /** The most messages that the prefetch window can have; null: the broker takes no deliveries back. */
+  findPrefetch(): number | null;
   /** The program has ended the subscription. */
   unsubscribe(): Promise<void>;
 }
@@ -32,6 +35,8 @@ export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | '
 const DONE = { done: true, value: undefined } as const;
 /** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
 const settleWaitMs = 30_000;
+/** A smaller buffer is not searched for void deliveries. */
+const searchedBytesMin = 256 * 1024;
 
 /** The messages of one subscription between the connection and the program's loop. */
 export class MessageStream implements ClientSubscription, SourceSubscription {
@@ -65,6 +70,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly #events: MessageStreamEvents;
   #messages = new Backlog<IncomingMessage>();
   #bufferedBytes = 0;
+  /** The buffer is searched for void deliveries when it has grown beyond this size. */
+  #searchAtBytes = searchedBytesMin;
   /**
    * After an acknowledgement timeout, a busy worker gets the same jobs again, as *copies*. For each id for ACK, this
    * map has the last copy in the buffer, and whether an ACK or NACK has already settled that copy, so that it must not
@@ -161,6 +168,22 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (isCopy) this.#copies.set(message.ackId, { last: message, isSettled: false });
     (group ?? this.#messages).push(message);
     this.#bufferedBytes += message.size;
+    if (this.#bufferedBytes > this.#searchAtBytes) this.#dropVoidDeliveries();
+  }
+
+  #dropVoidDeliveries(): void {
+    // The messages in the buffer of `ack: 'auto'` are acknowledged already.
+    const prefetch = this.isAutomatic || this.isReader ? null : this.#events.findPrefetch();
+    for (const backlog of prefetch === null ? [] : [...this.#groups.values(), this.#messages]) {
+      const unread = backlog.takeAll();
+      const dropped = findVoidDeliveries(unread, prefetch!);
+      for (const message of unread) if (!dropped.has(message)) backlog.push(message);
+      for (const message of dropped) {
+        this.#bufferedBytes -= message.size;
+        if (this.#copies.get(message.ackId)?.last === message) this.#copies.delete(message.ackId);
+      }
+    }
+    this.#searchAtBytes = Math.max(searchedBytesMin, 2 * this.#bufferedBytes);
   }
 
   /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
@@ -305,6 +328,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.unsubscribe();
   }
 
   #unsubscribeIfSettled(): void {

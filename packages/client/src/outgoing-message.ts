@@ -10,8 +10,6 @@ import type { HeaderList, OutgoingFrame } from './connection/client-connection.t
 export const NO_HEADERS: HeaderList = [];
 export const JSON_TYPE: HeaderList[number] = ['content-type', 'application/json'];
 const PERSISTENT = ['persistent', 'true'] as const;
-/** Brokers limit the size of headers. */
-const errorCharactersMax = 256;
 
 /** The SEND for a call of `send`. `ownId` is its duplicate id, unless the options name one. @throws StompClientError */
 export function messageFrame(
@@ -88,8 +86,8 @@ export function describeError(error: unknown): { readonly message: string; reado
 }
 
 /** The header of NACK with the reason. */
-export function errorHeader(error: unknown): HeaderList[number] {
-  return ['error', messageOfError(error).slice(0, errorCharactersMax)];
+export function errorHeader(error: unknown, broker: BrokerAbilities): HeaderList[number] {
+  return ['error', messageOfError(error).slice(0, broker.errorCharactersMax)];
 }
 
 /** @throws StompClientError `misuse` */
@@ -120,7 +118,7 @@ function typeOf(value: unknown): string {
 }
 
 /** Refuses objects such as a Map, an ArrayBuffer or a promise, which would arrive as `{}`. */
-function toJson(body: unknown): string {
+export function toJson(body: unknown): string {
   const type = typeOf(body);
   if (type !== 'Object' && type !== 'Array') {
     const found = typeof body === 'object' && body !== null ? `an object of the class ${type}` : describeValue(body);

@@ -1,3 +1,4 @@
+import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { IncomingMessage } from './incoming-message.ts';
 import type { NackOptions, ReceivedMessage } from './api/receiving.ts';
@@ -29,6 +30,7 @@ export class PendingTransaction implements ClientTransaction {
   }
 
   send(destination: string, body: MessageContent | object, options: SendOptions = {}): void {
+    checkOptions('send', options);
     this.#openSteps().push(this.#ports.frameFor(destination, body, options));
   }
 
@@ -37,8 +39,12 @@ export class PendingTransaction implements ClientTransaction {
   }
 
   nack(message: ReceivedMessage, options: NackOptions = {}): void {
+    const steps = this.#openSteps();
+    // Such a NACK settles nothing, and the broker obeys it at once even in a transaction.
+    if (message instanceof IncomingMessage && message.isKeptBy(options))
+      return void message.nack(options).catch(() => {});
     const incoming = enlist(message);
-    this.#openSteps().push({ message: incoming, command: 'NACK', headers: incoming.rejectionHeaders(options) });
+    steps.push({ message: incoming, command: 'NACK', headers: incoming.rejectionHeaders(options) });
   }
 
   async commit(): Promise<void> {
@@ -49,6 +55,10 @@ export class PendingTransaction implements ClientTransaction {
 
   abort(): void {
     this.#steps = null;
+  }
+
+  [Symbol.dispose](): void {
+    this.abort();
   }
 
   #openSteps(): TransactionStep[] {

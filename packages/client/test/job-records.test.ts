@@ -1,13 +1,13 @@
 import t from 'tap';
 
 import { applyRecord, parseJobRecords, UNKNOWN_JOB } from '../src/jobs/job-records.ts';
-import type { JobStatus } from '../src/api/jobs.ts';
+import type { AnyJobStatus } from '../src/api/jobs.ts';
 import type { JobRecord } from '../src/jobs/job-records.ts';
 
 const error = { message: 'broken' };
 
-function statusAfter(...records: [JobRecord['state'], number, Partial<JobRecord>?][]): JobStatus {
-  return records.reduce<JobStatus>(
+function statusAfter(...records: [JobRecord['state'], number, Partial<JobRecord>?][]): AnyJobStatus {
+  return records.reduce<AnyJobStatus>(
     (status, [state, attempt, more]) => applyRecord(status, { id: '1-a', state, attempt, ...more }),
     UNKNOWN_JOB,
   );

@@ -314,6 +314,8 @@ export {
 } from './model/destination-figures.ts';
 export type { DestinationFigures, SpaceUsage } from './model/destination-figures.ts';
 export type {
+  ChangedDeadLetters,
+  DeadLetterRequest,
   DeletionEvent,
   DeletionRequest,
   ManagementFailure,

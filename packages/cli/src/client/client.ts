@@ -54,6 +54,7 @@ export function clientFailure(error: unknown, uri: string): CommandError {
     case 'aborted':
     case 'closed':
     case 'dropped':
+    case 'invalid-data':
     case 'misuse':
       return new CommandError(exitCodes.failed, message, error);
   }

@@ -1,10 +1,22 @@
 // Jobs with a handle, and schedules.
+import type { JobQueue, QueueOptions, SchemaInput, SchemaOutput, StandardSchema } from './queues.ts';
 import type { HeaderValues, KeyOptions, MessageContent, SendOptions } from './sending.ts';
 
 export type SubmitOptions = Pick<SendOptions, 'headers' | 'delayMs' | 'signal' | keyof KeyOptions>;
 
-/** What was last recorded of a job. It is plain data, which a program can pass on as JSON. */
-export interface JobStatus<Result = unknown> {
+/** What is stored of the error of a failed job. See `WorkOptions.storedError`. */
+export interface StoredError {
+  readonly name: string;
+  readonly message: string;
+  /** The client's own codes are `cancelled` and `timeout`. */
+  readonly code?: string | number;
+  readonly cause?: StoredError;
+  /** The calls that led to the error, one in each line. */
+  readonly stack?: string;
+}
+
+/** The fields of a `JobStatus` in any state. */
+export interface AnyJobStatus<Result = unknown> {
   /** `waiting` includes delays. `unknown`: the id is wrong, or the broker has removed the job or its records. */
   readonly state: 'waiting' | 'running' | 'done' | 'failed' | 'unknown';
   /** The number of the last attempt that has started; 0: none has. */
@@ -13,9 +25,17 @@ export interface JobStatus<Result = unknown> {
   readonly progress?: unknown;
   /** With `done`: what the handler has returned, after its way through JSON. */
   readonly result?: Result;
-  /** Why the job or its last attempt has failed. The client's own codes are `cancelled` and `timeout`. */
-  readonly error?: { readonly message: string; readonly code?: string | number };
+  /** Why the job or its last attempt has failed. It has a `name` if the worker stores details. */
+  readonly error?: Partial<StoredError> & Pick<StoredError, 'message'>;
 }
+
+/** What was last recorded of a job. It is plain data, which a program can pass on as JSON. */
+export type JobStatus<Result = unknown> = AnyJobStatus<Result> &
+  (
+    | { readonly state: 'waiting' | 'running' | 'unknown' }
+    | { readonly state: 'done'; readonly result: Result }
+    | { readonly state: 'failed'; readonly error: NonNullable<AnyJobStatus['error']> }
+  );
 
 /** A job of `submit`. A handle takes no resources between its calls. */
 export interface JobHandle<Result = unknown> {
@@ -27,12 +47,12 @@ export interface JobHandle<Result = unknown> {
    * Gives the present status and later ones, and ends after `done`, `failed` or `unknown`. A slow loop skips some.
    * `signal` ends the iteration, without an error.
    */
-  watch(options?: { readonly signal?: AbortSignal }): AsyncGenerator<JobStatus<Result>, void>;
+  watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncGenerator<JobStatus<Result>, void>;
   /**
    * Waits until the job is done. Rejects with a `HandlerError` if it has failed for good, or with one whose `code` is
    * `unknown` if the broker has removed it, as at its expiry. `signal` ends only the wait.
    */
-  result(options?: { readonly signal?: AbortSignal }): Promise<Result>;
+  result(options?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
   /**
    * Makes the job fail with the code `cancelled`: no attempt starts afterwards, and the signal of a running one aborts.
    * The job also leaves its queue, if the user may read and write that queue. Resolves to false if the job has ended
@@ -42,32 +62,52 @@ export interface JobHandle<Result = unknown> {
 }
 
 /** With a `key`, each run has that key, so at most one run waits in the queue. */
-export type ScheduleOptions = KeyOptions & {
+export type ScheduleOptions = QueueScheduleOptions & {
   /** The queue or topic that gets a message at each run. */
   readonly destination: string;
   /** The body of these messages. Default: an empty one. */
-  readonly body?: MessageContent | object;
-  readonly headers?: HeaderValues;
+  readonly body?: MessageContent | object | undefined;
+};
+
+/** The options of a schedule, apart from its destination and its body. */
+export type QueueScheduleOptions = KeyOptions & {
+  readonly headers?: HeaderValues | undefined;
   /** Ends the wait. The schedule may still be stored. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 } & (
     | {
         /** The five fields of a crontab, such as `0 9 * * mon-fri`. */
         readonly cron: string;
         /** Such as `Europe/Berlin`. Default: UTC. */
-        readonly timeZone?: string;
-        readonly periodMs?: never;
+        readonly timeZone?: string | undefined;
+        readonly periodMs?: undefined;
       }
     | {
         /** Runs fall on the multiples of this number of milliseconds since 1970. */
         readonly periodMs: number;
-        readonly cron?: never;
-        readonly timeZone?: never;
+        readonly cron?: undefined;
+        readonly timeZone?: undefined;
       }
   );
 
 /** The calls that need Lockstep. For these, a page imports `connect` from `lockstep/client/jobs`. */
 export interface JobCalls {
+  /**
+   * Returns one object for a queue of jobs, whose types follow from its schemas. `name` is `mail` or `/queue/mail`.
+   *
+   * @example
+   * ```ts
+   * const reports = client.queue<{ months: number }, { pages: number }>('reports');
+   * await reports.work(({ data }) => ({ pages: 2 * data.months }));
+   * const { pages } = await (await reports.submit({ months: 6 })).result();
+   * ```
+   */
+  queue<Schema extends StandardSchema = StandardSchema, Result extends StandardSchema = StandardSchema>(
+    name: string,
+    options: QueueOptions<Schema, Result>,
+  ): JobQueue<SchemaOutput<Schema>, SchemaOutput<Result>, SchemaInput<Schema>, SchemaInput<Result>>;
+  /** Without schemas, nothing checks the types at run time. */
+  queue<Data = unknown, Result = unknown>(name: string): JobQueue<Data, Result>;
   /**
    * Adds a job to a queue, like `send`, and resolves to its handle. If the queue keeps an earlier job with the same
    * `key`, the call resolves to the handle of that earlier job.

@@ -15,41 +15,41 @@ export interface SubscribeOptions {
    * - `auto`: the client acknowledges a message when it arrives, so it is lost if the program fails. While about
    *   16 MiB wait for the loop, further messages of this subscription stay with the broker.
    */
-  readonly ack?: 'auto' | 'client' | 'client-individual';
+  readonly ack?: 'auto' | 'client' | 'client-individual' | undefined;
   /**
    * Maximum number of unacknowledged messages. `null`: the default of the broker. Default 100. Without effect with
    * `auto`.
    */
-  readonly prefetch?: number | null;
+  readonly prefetch?: number | null | undefined;
   /**
    * Reads a stream, or the retained messages of topics, from there: see `ReadOptions.from`. After a
    * fail-over, a reader continues behind the last message that the program has got. The program must
    * acknowledge the messages to get more than `prefetch` of them; `StompClient.read` does that for it.
    */
-  readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace;
+  readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace | undefined;
   /** Further headers of SUBSCRIBE, such as `selector`, or the `id` that names a durable subscription. */
-  readonly headers?: HeaderValues;
+  readonly headers?: HeaderValues | undefined;
   /**
    * Ends the iteration, without an error. The program can still acknowledge the messages that it has taken. The client
    * unsubscribes when it has done so, and at the latest 30 seconds after the end of the loop.
    */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface PullOptions extends Pick<SubscribeOptions, 'headers'> {
   /** How long the broker waits for a message, in milliseconds; `Infinity`: for ever. Default 0. */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
   /** Ends the wait. The call then rejects with the code `aborted`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ReadOptions extends Pick<SubscribeOptions, 'headers'> {
   /** A message's `resumeFrom`, an offset, a time, or one of the words. Default `next`: only new messages. */
-  readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace;
+  readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace | undefined;
   /** Maximum number of messages that wait in the client for the program. Default 100. */
-  readonly prefetch?: number;
+  readonly prefetch?: number | undefined;
   /** Ends the iteration, without an error. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface NackOptions {
@@ -57,13 +57,13 @@ export interface NackOptions {
    * `true` (default): the broker delivers the message again. `false`: it becomes a dead letter. ActiveMQ makes it a
    * dead letter in both cases.
    */
-  readonly requeue?: boolean;
+  readonly requeue?: boolean | undefined;
   /** Lockstep delivers the message again after this number of milliseconds. */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
   /** An error or a text. If the message becomes a dead letter, Lockstep shows it as `dead-letter-error`. */
   readonly error?: unknown;
   /** Further headers of NACK, such as Lockstep's `action`. */
-  readonly headers?: HeaderValues;
+  readonly headers?: HeaderValues | undefined;
 }
 
 /** A message from the broker. `Data` is the type of `json()`, which the client does not check. */
@@ -106,7 +106,7 @@ export interface ReceivedMessage<Data = unknown> {
    * Acknowledges the message. Resolves to true when the broker has confirmed it, and to false if the connection that
    * delivered it or the subscription is gone: the broker then delivers the message again, unless it had already
    * received the acknowledgement. Rejects only if the broker refuses the acknowledgement. The first call of `ack` or
-   * `nack` counts.
+   * `nack` counts, apart from a `nack` with the header `action:keep`, which settles nothing.
    */
   ack(): Promise<boolean>;
   /** Rejects the message. Resolves like `ack`. */
@@ -129,4 +129,6 @@ export interface ClientSubscription<Data = unknown> extends AsyncIterable<Receiv
    * when the client closes.
    */
   unsubscribe(): Promise<void>;
+  /** Calls `unsubscribe`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }

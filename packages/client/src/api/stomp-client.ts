@@ -39,6 +39,8 @@ export interface ClientTransaction {
   commit(): Promise<void>;
   /** Discards the transaction. Its messages stay unacknowledged. */
   abort(): void;
+  /** Calls `abort`, for `using` and `await using`. That has no effect after `commit`. */
+  [Symbol.dispose](): void;
 }
 
 export interface QueueCounts {

@@ -8,6 +8,8 @@ export type MessageHandler<Data = unknown, Result = unknown> = (
 
 /** The message that a handler of `work` gets. */
 export interface Job<Data = unknown> extends ReceivedMessage<Data> {
+  /** The id of the job's handle; null: the job was added with `send`. `id` is that of the message. */
+  readonly handleId: string | null;
   /**
    * Aborts when the handler should stop. The `code` of its `reason` is `cancelled`, `timeout`, `lost` or `closed`. The
    * job then counts as unfinished, even if the handler returns.
@@ -27,27 +29,33 @@ export interface Job<Data = unknown> extends ReceivedMessage<Data> {
 
 export interface RespondOptions<Data = unknown> extends Pick<SubscribeOptions, 'headers'> {
   /** Maximum number of handlers that run at a time, one for each message group. Default: 1 for `work`, 100 for `respond`. */
-  readonly concurrency?: number;
+  readonly concurrency?: number | undefined;
   /** Maximum number of unacknowledged messages. More than `concurrency`, the default, makes short jobs faster. */
-  readonly prefetch?: number;
+  readonly prefetch?: number | undefined;
   /** Stops the worker, like `stop`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * Called with whatever the handler throws, if the broker refuses a reply or the state of a job, and if an
    * acknowledgement is refused or `lost`. `work` also reports a message of a plain topic that is `dropped`. A failed job with a key has been rejected by then, so after its last attempt
    * the key is free. The worker does not wait for a promise that the callback returns.
    */
   // oxlint-disable-next-line typescript/no-explicit-any -- as in the `catch` of a promise: usually an Error, but any value can be thrown
-  readonly onError?: (error: any, message: ReceivedMessage<Data>) => void;
+  readonly onError?: ((error: any, message: ReceivedMessage<Data>) => void) | undefined;
 }
 
 export interface WorkOptions<Data = unknown> extends RespondOptions<Data> {
   /** A job that has failed this often becomes a dead letter. Default: `maxDeliveries` of the queue's policy, which is 6. */
-  readonly attempts?: number;
+  readonly attempts?: number | undefined;
   /** Milliseconds before the second attempt. Each further delay is twice as long, up to the queue's `redeliveryDelayMax`. Default 1,000. */
-  readonly retryDelayMs?: number;
+  readonly retryDelayMs?: number | undefined;
   /** After this number of milliseconds, `job.signal` aborts and the attempt fails at once. Default: no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
+  /**
+   * What the dead letter and the handle keep of an error that the handler throws. `message` is the default of
+   * `client.work`. `details`, the default of a `JobQueue`, adds the name, the code and up to three causes. `stack` also
+   * adds the stack. A dead letter keeps 960 bytes, so long texts are shortened.
+   */
+  readonly storedError?: 'message' | 'details' | 'stack' | undefined;
 }
 
 /** The result of `work` and `respond`. It outlives fail-overs. */

@@ -13,7 +13,8 @@ export interface BrokerUri {
   readonly initialReconnectDelayMs: number;
   /** Each further delay is the previous one times this factor; 1: all are equal. */
   readonly backOffMultiplier: number;
-  readonly maxReconnectDelayMs: number;
+  /** Null: the URI does not choose it. */
+  readonly maxReconnectDelayMs: number | null;
   /**
    * The number of failed attempts, each of which tries all addresses, after which the client gives up; -1: no limit; 0:
    * the client reconnects only after an ERROR.
@@ -125,7 +126,7 @@ function readOptions(query: string, whole: string): Options {
     randomize: options.get('randomize') !== 'false',
     initialReconnectDelayMs: Math.max(0, number('initialReconnectDelay', 10)),
     backOffMultiplier: options.get('useExponentialBackOff') === 'false' ? 1 : readMultiplier(options, whole),
-    maxReconnectDelayMs: Math.max(1, number('maxReconnectDelay', 30_000)),
+    maxReconnectDelayMs: options.has('maxReconnectDelay') ? Math.max(1, number('maxReconnectDelay', 0)) : null,
     maxReconnectAttempts,
     startupMaxReconnectAttempts: number('startupMaxReconnectAttempts', maxReconnectAttempts),
     timeoutMs: number('timeout', -1),

@@ -9,6 +9,7 @@ import type { ErrorCode } from '@lockstep/stomp-server/codec';
  * - `aborted`: the `AbortSignal` of the call has fired; its reason is in `cause`
  * - `closed`: the client has been closed, or has given up for the reason in `cause`
  * - `dropped`: a worker has given up a message of a plain topic, which has no dead letters
+ * - `invalid-data`: a schema of a queue refuses a value; the schema's issues are in `cause`
  * - `bad-uri`: the URI is invalid
  * - `misuse`: the call is invalid, whatever the broker does
  */
@@ -21,6 +22,7 @@ export type StompClientErrorCode =
   | 'aborted'
   | 'closed'
   | 'dropped'
+  | 'invalid-data'
   | 'bad-uri'
   | 'misuse';
 
@@ -47,6 +49,7 @@ const ADVICE: Readonly<Record<StompClientErrorCode, string>> = {
   aborted: NOT_SENT,
   closed: 'Open another client with `connect`.',
   dropped: 'A topic has no dead letters. To keep such messages, work on a queue or a durable subscription.',
+  'invalid-data': 'Correct the value, or the schema.',
   'bad-uri': 'Write tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://HOST:PORT,tcp://HOST:PORT).',
   misuse: 'Correct the call.',
 };
@@ -96,13 +99,32 @@ export function isTemporaryError(error: unknown): boolean {
   return error instanceof StompClientError && error.isTemporary;
 }
 
-/** The handler of a request has thrown an error with this `message` and `code`. */
+const UNRECOVERABLE = Symbol.for('lockstep.unrecoverable');
+
+/** A handler of `work` throws this error, or one of a subclass, to make its job a dead letter without a further attempt. */
+export class UnrecoverableError extends Error {
+  override name = 'UnrecoverableError';
+
+  static {
+    Object.defineProperty(this.prototype, UNRECOVERABLE, { value: true });
+  }
+}
+
+/** A program that both imports and requires the client has the class twice, so `instanceof` would not do. */
+export function isUnrecoverable(error: unknown): boolean {
+  return UNRECOVERABLE in Object(error);
+}
+
+/**
+ * The handler of a request or a job has thrown an error with this `message` and `code`. If a worker stores the details of
+ * errors, `cause` is the `StoredError`.
+ */
 export class HandlerError extends Error {
   override readonly name = 'HandlerError';
   readonly code: string | number | undefined;
 
-  constructor(message: string, code?: string | number) {
-    super(message);
+  constructor(message: string, code?: string | number, cause?: unknown) {
+    super(message, cause === undefined ? undefined : { cause });
     this.code = code;
   }
 }

@@ -1,11 +1,13 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
-import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
+import { actionOf } from '../incoming-message.ts';
+import { messageOfError } from '../outgoing-message.ts';
 import { earliestStartOf, isKeyedId } from './job-records.ts';
 import { batchCharactersMax } from './record-batches.ts';
 import { isLastingRefusal } from './state-stream.ts';
 import { subscriptionLimitOf } from './state-subscriptions.ts';
+import { toRecordedError } from './stored-error.ts';
 import type { NackOptions } from '../api/receiving.ts';
 import type { HandlerError } from '../connection/client-error.ts';
 import type { ClientTimer } from '../connection/streams.ts';
@@ -16,6 +18,7 @@ import type { StartingJob } from './cancellation-watch.ts';
 import type { JobRecord } from './job-records.ts';
 import type { JobStates } from './job-states.ts';
 import type { ProgressSource } from './progress-pace.ts';
+import type { ErrorDetail } from './stored-error.ts';
 
 /**
  * One attempt at a job. For a job without a handle or a time limit, this object is created only when the handler asks
@@ -78,6 +81,7 @@ export interface RecordedRunPorts {
   readonly attempts: number;
   /** The worker runs one job at a time, and has later jobs in its buffer, which would overtake a returned job. */
   readonly hasOrderedBuffer: boolean;
+  readonly storedError: ErrorDetail;
   readonly report: (error: unknown, job: IncomingMessage) => void;
 }
 
@@ -88,7 +92,6 @@ export interface OwnSettlement {
   readonly end: (outcome: 'recorded' | 'settled-alone' | 'unconfirmed') => void;
 }
 
-const errorCharactersMax = 4000;
 const RUNNING = '"state":"running"}';
 const REJECTED = 'the handler has rejected the job';
 /**
@@ -310,9 +313,10 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
   }
 
   #failureRecord(error: unknown, isLast: boolean): string {
-    const described = describeError(error);
-    const shortened = { ...described, message: described.message.slice(0, errorCharactersMax) };
-    return this.#record({ state: isLast ? 'failed' : 'waiting', error: shortened });
+    return this.#record({
+      state: isLast ? 'failed' : 'waiting',
+      error: toRecordedError(error, this.#ports.storedError),
+    });
   }
 
   #acknowledgedRecord(): string {
@@ -382,8 +386,4 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
   #record(fields: Omit<JobRecord, 'id' | 'attempt'>): string {
     return this.#recordHead + JSON.stringify(fields).slice(1);
   }
-}
-
-function actionOf(nack: NackOptions): string | undefined {
-  return toHeaderList(nack.headers).find(([name]) => name === 'action')?.[1];
 }

@@ -1,16 +1,18 @@
 import { checkMs } from '../check-arguments.ts';
-import { HandlerError, StompClientError } from '../connection/client-error.ts';
+import { HandlerError, isUnrecoverable, StompClientError } from '../connection/client-error.ts';
 import { RELEASE } from '../incoming-message.ts';
 import { outcomeOfUnfinished } from '../job-worker.ts';
-import { messageOfError } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
 import { HandlerRun, RecordedRun } from './handler-run.ts';
+import { checkErrorDetail, toErrorText } from './stored-error.ts';
+import type { NackOptions } from '../api/receiving.ts';
 import type { WorkOptions } from '../api/workers.ts';
 import type { JobAttempt, JobHandler } from '../client-workers.ts';
 import type { ClientClock } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { HandlerOutcome, JobRunner } from '../job-worker.ts';
 import type { FoundHandle } from './handler-run.ts';
+import type { ErrorDetail } from './stored-error.ts';
 
 /** The caller must release the `states` of the result. Null: the job has no handle. */
 type FindHandle = (job: IncomingMessage) => FoundHandle | null;
@@ -43,12 +45,14 @@ export class HandlerRuns {
   attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
     const { attempts = Infinity, timeoutMs = Infinity, concurrency = 1, prefetch = concurrency } = options;
     if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
+    const storedError = checkErrorDetail(options.storedError);
     const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
     // With `attempts: 1`, the broker gets no limit of deliveries. If the handler returns the job with a NACK, the
     // broker therefore delivers it again, so that failure must not be recorded as the last one.
     const ports = {
       attempts: attempts === 1 ? Infinity : attempts,
       hasOrderedBuffer: concurrency === 1 && prefetch > 1,
+      storedError,
       report,
     };
     /** The outcome of the last job that has freed its place early, until the broker has it. */
@@ -88,7 +92,7 @@ export class HandlerRuns {
           return this.#isClosing ? 'left' : outcomeOfUnfinished(job);
         }
         if (hasFailed) worker.noteFailure(job, result);
-        const nack = hasFailed ? { requeue: attempts !== 1, error: messageOfError(result) } : null;
+        const nack = hasFailed ? rejectionFor(result, attempts, storedError) : null;
         if (recorded === null) return nack ?? 'done';
         const storing = nack === null ? recorded.succeed(result) : recorded.fail(result, nack);
         if (turns.claimFlush(startedMs)) {
@@ -181,4 +185,8 @@ export class HandlerRuns {
       void new Promise((end) => end(handler(job))).then(resolve, reject).then(() => timer.cancel());
     });
   }
+}
+
+function rejectionFor(thrown: unknown, attempts: number, detail: ErrorDetail): NackOptions {
+  return { requeue: attempts !== 1 && !isUnrecoverable(thrown), error: toErrorText(thrown, detail) };
 }

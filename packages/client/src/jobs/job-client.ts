@@ -3,9 +3,11 @@ import { checkDestination, checkKnownOptions, checkMs, describeValue } from '../
 import { StompClientError } from '../connection/client-error.ts';
 import { toConnectionOptions } from '../connection-options.ts';
 import { FailoverClient } from '../failover-client.ts';
+import { JOB_ID_HEADER } from '../incoming-message.ts';
 import { ALIAS_HEADER, KEY_HEADER, keyOptionHeaders } from '../message-keys.ts';
 import { hasHeader, messageFrame, toHeaderList } from '../outgoing-message.ts';
-import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER, KEYED_MARK } from './job-records.ts';
+import { TypedQueue } from '../queue/typed-queue.ts';
+import { firstOffsetOf, JOB_QUEUE_HEADER, KEYED_MARK } from './job-records.ts';
 import { HandlerRuns } from './handler-runs.ts';
 import { JobKeys } from './job-keys.ts';
 import { JobStates } from './job-states.ts';
@@ -17,6 +19,7 @@ import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
 import type { CloseOptions, ConnectOptions } from '../api/connecting.ts';
 import type { JobHandle, ScheduleOptions, SubmitOptions } from '../api/jobs.ts';
+import type { JobQueue, QueueOptions } from '../api/queues.ts';
 import type { HeaderValues, MessageContent } from '../api/sending.ts';
 import type { StompClient } from '../api/stomp-client.ts';
 import type { WorkOptions } from '../api/workers.ts';
@@ -78,6 +81,10 @@ export class JobClient extends FailoverClient implements StompClient {
     this.#stateSubscriptions = new StateSubscriptions(runtime.clock, (queuesMax) =>
       this.#closeUnusedReaders(queuesMax),
     );
+  }
+
+  queue<Data, Result>(name: string, options: QueueOptions = {}): JobQueue<Data, Result> {
+    return new TypedQueue(this, this, name, options) as JobQueue as JobQueue<Data, Result>;
   }
 
   async submit<Result>(

@@ -1,13 +1,13 @@
 /** The format of a job's states. Each message of a queue's state stream is a JSON array of records (ADR 0051). */
-import type { JobStatus } from '../api/jobs.ts';
+import type { AnyJobStatus } from '../api/jobs.ts';
 
-export interface JobRecord extends Omit<JobStatus, 'state'> {
+export interface JobRecord extends Omit<AnyJobStatus, 'state'> {
   readonly id: string;
   /**
    * `waiting` in attempt 0 is the first record of a job. `running` without `progress` is the first record of an
    * attempt.
    */
-  readonly state: Exclude<JobStatus['state'], 'unknown'> | 'cancelled';
+  readonly state: Exclude<AnyJobStatus['state'], 'unknown'> | 'cancelled';
   /**
    * The job goes on although the queue has no message with its key: its handler has acknowledged it, or it was
    * delivered without the key. A missing key then does not mean that the broker has removed the job.
@@ -21,16 +21,15 @@ export interface JobRecord extends Omit<JobStatus, 'state'> {
 }
 
 /**
- * The headers of a job with a handle. If the message moves to another queue, such as a dead letter queue, it is a plain
+ * A job with a handle has this header besides `JOB_ID_HEADER`. If the message moves to another queue, such as a dead letter queue, it is a plain
  * job there.
  */
-export const JOB_ID_HEADER = 'job-handle';
 export const JOB_QUEUE_HEADER = 'job-handle-queue';
 
-export const UNKNOWN_JOB: JobStatus = Object.freeze({ state: 'unknown', attempt: 0 });
+export const UNKNOWN_JOB: AnyJobStatus = Object.freeze({ state: 'unknown', attempt: 0 });
 /** The status of a job whose message is still in the queue, but whose records the state stream has already dropped. */
-export const WAITING_JOB: JobStatus = Object.freeze({ state: 'waiting', attempt: 0 });
-export const CANCELLATION: NonNullable<JobStatus['error']> = Object.freeze({
+export const WAITING_JOB: AnyJobStatus = Object.freeze({ state: 'waiting', attempt: 0 });
+export const CANCELLATION: NonNullable<AnyJobStatus['error']> = Object.freeze({
   message: 'the job was cancelled',
   code: 'cancelled',
 });
@@ -83,15 +82,15 @@ export function isFirstRecord({ state, attempt }: JobRecord): boolean {
  * Whether no later record can change the status: the job is done or cancelled. A failed job that was not cancelled runs
  * again if an operator retries its dead letter.
  */
-export function isFinalStatus({ state, error }: JobStatus): boolean {
+export function isFinalStatus({ state, error }: AnyJobStatus): boolean {
   return state === 'done' || error === CANCELLATION;
 }
 
-export function isUnderWay({ state }: JobStatus): boolean {
+export function isUnderWay({ state }: AnyJobStatus): boolean {
   return state === 'waiting' || state === 'running';
 }
 
-export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
+export function applyRecord(status: AnyJobStatus, record: JobRecord): AnyJobStatus {
   if (isFinalStatus(status)) return status;
   const { state, attempt, progress, result, error } = record;
   if (state === 'cancelled') return { ...status, state: 'failed', error: CANCELLATION };
@@ -100,7 +99,7 @@ export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
   // attempt, only the record `done` counts.
   if (state !== 'done' && attempt < status.attempt) return status;
   if (state === 'running') return status.error === undefined ? { state, attempt, progress } : status;
-  const next: { -readonly [Key in keyof JobStatus]: JobStatus[Key] } = { state, attempt };
+  const next: { -readonly [Key in keyof AnyJobStatus]: AnyJobStatus[Key] } = { state, attempt };
   if (status.progress !== undefined) next.progress = status.progress;
   if (result !== undefined) next.result = result;
   if (error !== undefined) next.error = error;

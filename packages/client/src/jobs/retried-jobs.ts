@@ -1,4 +1,4 @@
-import { JOB_ID_HEADER } from './job-records.ts';
+import { JOB_ID_HEADER } from '../incoming-message.ts';
 import { isLastingRefusal, shareRuns } from './state-stream.ts';
 import { subscriptionLimitOf } from './state-subscriptions.ts';
 import type { FailoverClient } from '../failover-client.ts';
@@ -7,7 +7,7 @@ import type { StateSubscriptions } from './state-subscriptions.ts';
 /** Keeps the selector of a search within the broker's limit. */
 const idsPerSearch = 100;
 /** The `message-id` of the MESSAGE that ends a browse. Unlike its header `browser:end`, no sender can imitate it. */
-const BROWSE_END_ID = '0';
+export const BROWSE_END_ID = '0';
 
 /**
  * Finds failed jobs whose dead letters an operator has moved back to their queue. Such a move leaves no record, and the

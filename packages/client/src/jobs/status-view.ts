@@ -11,7 +11,7 @@ import {
   UNKNOWN_JOB,
 } from './job-records.ts';
 import { shareRuns } from './state-stream.ts';
-import type { JobStatus } from '../api/jobs.ts';
+import type { AnyJobStatus } from '../api/jobs.ts';
 import type { ReceivedMessage } from '../api/receiving.ts';
 import type { JobRecord } from './job-records.ts';
 import type { StateReader, StateStream } from './state-stream.ts';
@@ -19,7 +19,7 @@ import type { StateReader, StateStream } from './state-stream.ts';
 export interface KnownJob {
   readonly id: string;
   /** Null until the job's earlier records are read. */
-  status: JobStatus | null;
+  status: AnyJobStatus | null;
   /** The status includes the messages below this offset. */
   position: number;
   /** An estimate of its memory. */
@@ -252,7 +252,7 @@ class JobSearch {
   }
 }
 
-function newJob(id: string, status: JobStatus | null = UNKNOWN_JOB): KnownJob {
+function newJob(id: string, status: AnyJobStatus | null = UNKNOWN_JOB): KnownJob {
   return { id, status, position: 0, bytes: jobBytes, isRecent: false, isKeyless: false, resultDueMs: 0, holders: [] };
 }
 

@@ -4,11 +4,11 @@ import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { JobDeparture } from './job-departure.ts';
 import { CANCELLATION, firstOffsetOf, isFinalStatus, isUnderWay, UNKNOWN_JOB, WAITING_JOB } from './job-records.ts';
 import { UsualWait } from './usual-wait.ts';
-import type { JobHandle, JobStatus } from '../api/jobs.ts';
+import type { AnyJobStatus, JobHandle, JobStatus } from '../api/jobs.ts';
 import type { JobStates } from './job-states.ts';
 
 interface WaitOptions {
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -49,7 +49,8 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
       if (signal?.aborted === true) throw abortedWait(signal.reason);
       const { state, result, error } = status;
       if (state === 'done') return result as Result;
-      if (state === 'failed') throw new HandlerError(error?.message ?? '', error?.code);
+      if (state === 'failed')
+        throw new HandlerError(error?.message ?? '', error?.code, error?.name === undefined ? undefined : error);
       throw new HandlerError(
         'the job is unknown: its id is wrong, or the broker has removed it or its records',
         'unknown',
@@ -106,11 +107,11 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
   }
 
   /** `hasLeft`: the caller has just learnt that the job has left its queue. */
-  async *#follow(signal: AbortSignal | undefined, wanted: Wanted, hasLeft = false): AsyncGenerator<JobStatus, void> {
+  async *#follow(signal: AbortSignal | undefined, wanted: Wanted, hasLeft = false): AsyncGenerator<AnyJobStatus, void> {
     if (firstOffsetOf(this.id) === null) return yield UNKNOWN_JOB;
     const states = this.#holdStates();
     const { runtime } = states.stream;
-    let seen: JobStatus | null = null;
+    let seen: AnyJobStatus | null = null;
     let wake = (): void => {};
     const onChange = (): void => wake();
     const stopListening = onAbort(signal, onChange);

@@ -1,6 +1,6 @@
 import { onAbort } from '../abort.ts';
 import { isUnderWay } from './job-records.ts';
-import type { JobStatus } from '../api/jobs.ts';
+import type { AnyJobStatus } from '../api/jobs.ts';
 import type { JobKeys } from './job-keys.ts';
 import type { KnownJob, StatusView } from './status-view.ts';
 
@@ -39,7 +39,7 @@ export class UsualWait {
   }
 
   /** Call it after `ended`. Returns the status of a job that has ended; null: something unusual has ended the wait. */
-  finish(): JobStatus | null {
+  finish(): AnyJobStatus | null {
     this.#stopWatching();
     this.#stopListening?.();
     const status = this.#job.status!;

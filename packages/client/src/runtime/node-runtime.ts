@@ -35,6 +35,8 @@ export class NodeRuntime implements ClientRuntime {
     connect: (address, timeoutMs) => this.#open({ transport: 'tcp', address, path: '/' }, timeoutMs),
   };
   readonly dial: Dial = (broker, timeoutMs) => this.#open(broker, timeoutMs);
+  /** Browsers have no such limit, because there can be very many of them, and they slow down failing sockets anyway. */
+  readonly unreachableDelayMs = 2000;
   readonly #tls: ClientTlsOptions;
   readonly #failsOver: boolean;
   readonly #lookups = new HostLookups(dns, this.clock);

@@ -1,12 +1,15 @@
 import { StompClientError } from '../connection/client-error.ts';
 import { checkOptions } from '../check-arguments.ts';
+import { TypedQueue } from '../queue/typed-queue.ts';
 import { sendAll } from '../send-all.ts';
 import { MessageSpans } from './message-spans.ts';
 import { toOpenTelemetry } from './open-telemetry.ts';
 import type { ConnectOptions } from '../api/connecting.ts';
+import type { QueueOptions } from '../api/queues.ts';
 import type { ClientSubscription, PullOptions, ReceivedMessage } from '../api/receiving.ts';
 import type { MessageContent, SendOptions } from '../api/sending.ts';
 import type { ClientTransaction, StompClient } from '../api/stomp-client.ts';
+import type { WorkOptions } from '../api/workers.ts';
 import type { JobClient } from '../jobs/job-client.ts';
 import type { Attributes, TraceContext } from './open-telemetry.ts';
 
@@ -32,13 +35,14 @@ export async function openWithTracing(
 }
 
 /** Only the program's calls pass the wrapper, so the client's own messages, such as the states of jobs, make no spans. */
-function traceClient(client: StompClient, spans: MessageSpans): StompClient {
+function traceClient(client: JobClient, spans: MessageSpans): StompClient {
   const send = (destination: string, body: MessageContent | object, options: SendOptions = {}): Promise<void> =>
     spans.send(destination, options, (traced) => client.send(destination, body, traced));
-  return {
+  const wrapper: StompClient = {
     get isConnected() {
       return client.isConnected;
     },
+    queue: (name: string, options: QueueOptions = {}) => new TypedQueue(wrapper, client, name, options),
     send: send as StompClient['send'],
     sendAll: (destination, messages, options = {}) =>
       sendAll((body, each) => send(destination, body, each), messages, options),
@@ -67,6 +71,7 @@ function traceClient(client: StompClient, spans: MessageSpans): StompClient {
     close: client.close.bind(client),
     [Symbol.asyncDispose]: () => client.close(),
   };
+  return wrapper;
 }
 
 function traceHandler<Message extends ReceivedMessage>(
@@ -81,15 +86,11 @@ function traceHandler<Message extends ReceivedMessage>(
  * Runs `onError` in the trace of the job. A handler that exceeds `timeoutMs` may never return, so the worker's report
  * also ends its span.
  */
-function traceErrors<Message extends ReceivedMessage, Options extends { onError?(error: unknown, job: Message): void }>(
-  call: 'work' | 'respond',
-  options: Options,
-  spans: MessageSpans,
-): Options {
+function traceErrors<Data>(call: 'work' | 'respond', options: WorkOptions<Data>, spans: MessageSpans): WorkOptions<Data> {
   checkOptions(call, options);
   return {
     ...options,
-    onError(error: unknown, job: Message) {
+    onError(error: unknown, job: ReceivedMessage<Data>) {
       if (error instanceof StompClientError && error.code !== 'refused') spans.failProcessing(job, error);
       spans.runInTraceOf(job, () => options.onError?.(error, job));
     },
@@ -110,6 +111,7 @@ function traceSubscription<Data>(
     return: () => subscription.return(),
     unsubscribe: () => subscription.unsubscribe(),
     [Symbol.asyncIterator]: () => traced,
+    [Symbol.asyncDispose]: () => subscription.unsubscribe(),
   };
   return traced;
 }
@@ -132,5 +134,6 @@ function traceTransaction(transaction: ClientTransaction, spans: MessageSpans): 
     },
     commit: () => spans.commit(parts, () => transaction.commit()),
     abort: () => transaction.abort(),
+    [Symbol.dispose]: () => transaction.abort(),
   };
 }

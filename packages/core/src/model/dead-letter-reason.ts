@@ -5,8 +5,11 @@
 
 const separator = '; error: ';
 
-/** The longest error text that a dead letter keeps, in UTF-8. It stays in the memory of each node. */
-export const deadLetterErrorBytesMax = 256;
+/**
+ * The longest error text that a dead letter keeps, in UTF-8 with STOMP's escapes. It stays in the memory of each node,
+ * and becomes a header line, of which stompit accepts no more than 1,024 bytes.
+ */
+export const deadLetterErrorBytesMax = 960;
 
 export function joinDeadLetterReason(reason: string, error: string | undefined): string {
   return error === undefined ? reason : reason + separator + error;

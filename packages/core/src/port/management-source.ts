@@ -27,7 +27,7 @@ export interface NameChanges {
 }
 
 export interface ManagementFailure {
-  readonly code: 'in-use' | 'unavailable' | 'outcome-unknown' | 'invalid-destination';
+  readonly code: 'in-use' | 'unavailable' | 'outcome-unknown' | 'invalid-destination' | 'queue-full' | 'unsupported';
   readonly reason: string;
 }
 
@@ -39,9 +39,21 @@ export interface DeletionRequest {
   readonly user: string | null;
 }
 
-/** What the audit trail records of a client's `DeletionRequest`. */
+/** A client's request for those dead letters in the queue `destination` that have come from the queue `cameFrom`. */
+export type DeadLetterRequest = DeletionRequest & { readonly cameFrom: string } & (
+    | { readonly action: 'retry' }
+    | { readonly action: 'retry-message' | 'delete-message'; readonly id: number }
+  );
+
+export interface ChangedDeadLetters {
+  readonly messages: number;
+  /** The dead letters that a retry has left, as when their queue is full. */
+  readonly stayed: number;
+}
+
+/** What the audit trail records of a client's `DeletionRequest` or `DeadLetterRequest`. */
 export interface DeletionEvent {
-  readonly action: 'delete' | 'remove-jobs';
+  readonly action: 'delete' | 'remove-jobs' | DeadLetterRequest['action'];
   readonly user: string | null;
   readonly address: string | null;
   readonly subject: string;
@@ -62,8 +74,10 @@ export interface ManagementSource {
   followNames(kind: 'queue' | 'topic'): AsyncIterable<NameChanges>;
   /** Deletes a queue or topic that has no consumers. An unknown name is not a failure. */
   deleteDestination(request: DeletionRequest): Promise<ManagementFailure | null>;
+  /** An unknown id is not a failure. */
+  changeDeadLetters(request: DeadLetterRequest): Promise<ChangedDeadLetters | ManagementFailure>;
   /** Records a request for which the user lacks the permission. */
-  noteDeniedDeletion(request: DeletionRequest, reason: string): void;
+  noteDenial(request: DeletionRequest | DeadLetterRequest, reason: string): void;
   /** Records the scheduler's command `REMOVEALL`. */
   noteJobRemoval(request: DeletionRequest): void;
 }

@@ -7,6 +7,9 @@ export const destinationLists = { queue: '/session/queues', topic: '/session/top
 /** A SEND to this destination deletes the queue or topic that its body names. */
 export const deletionDestination = '/session/delete';
 
+/** A SEND to this destination finds, retries or removes the dead letters of the queue that its body names. */
+export const deadLettersDestination = '/session/dead-letters';
+
 /** The address of Artemis' management requests. */
 export const artemisManagementQueue: string = queueNamed('activemq.management');
 

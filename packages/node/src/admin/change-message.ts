@@ -31,16 +31,18 @@ export async function changeMessage(
   if (typeof done !== 'number') return { ...done, messages: 0 };
   if (done > 0) return { done: true, messages: done, next: null, ...moves.saved };
   const { tally } = moves.saved;
-  if (request.type === 'retry-message' && tally !== undefined) return refusal('busy', describeTally(request, tally));
+  if (request.type === 'retry-message' && tally !== undefined)
+    return { ...refusal('busy', describeTally(request, tally)), isFull: true };
   return (
     obstacle ??
     refusal('busy', `message ${id} cannot be changed now: ${formatCommand('explain', queue, String(id))} says why`)
   );
 }
 
-function findObstacle({ type, queue, id }: MessageRequest, queueAdmin: QueueAdmin): QueueAdminRefusal | null {
+function findObstacle({ type, queue, id, cameFrom }: MessageRequest, queueAdmin: QueueAdmin): QueueAdminRefusal | null {
   const [message] = queueAdmin.browse(queue, id, 1);
-  if (message?.position !== id) return refusal('not-found', `${queue} has no message ${id}`);
+  const isFromElsewhere = cameFrom !== undefined && message?.deadLetter?.originalDestination !== cameFrom;
+  if (message?.position !== id || isFromElsewhere) return refusal('not-found', `${queue} has no message ${id}`);
   if (message.state === 'held')
     return refusal('busy', `a consumer holds message ${id}: wait for it, or close its connection`);
   if (type === 'delete-message') return null;

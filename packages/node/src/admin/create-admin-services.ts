@@ -163,6 +163,7 @@ function createManagement(parts: NodeParts, queues: QueueService, clients: Clien
     requests,
     queues,
     clients,
+    featureLevel: () => log.level,
     audit: (event) => options.audit?.(event),
     addressOf: (session) => runner.sessions.addressOf(session),
   });

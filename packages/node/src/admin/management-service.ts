@@ -7,6 +7,8 @@ import {
   splitComposite,
 } from '@lockstep/core';
 import type {
+  ChangedDeadLetters,
+  DeadLetterRequest,
   DeletionEvent,
   DeletionRequest,
   ManagementFailure,
@@ -36,10 +38,11 @@ import type { ClientService } from './client-service.ts';
 import { FollowedNames } from './followed-names.ts';
 import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
-import type { QueueAdminRefusal } from './types.ts';
+import type { QueueAdminRefusal, QueueAdminRequest } from './types.ts';
 
 export interface ManagementServicePorts {
   readonly clock: Clock;
+  readonly featureLevel: () => number;
   readonly audit: (event: DeletionEvent) => void;
   readonly addressOf: (session: SessionId) => string | null;
   readonly broker: {
@@ -65,6 +68,8 @@ const batchBytesMax = 1024 * 1024;
 /** The chunks of queues, or the schedules, that a search passes in a turn. */
 const stepsPerTurn = 1000;
 const namesPerPage = 2000;
+/** An older master would ignore `cameFrom`, and change the dead letters of other queues. */
+const deadLetterRequestsLevel = 12;
 
 const failureCodes: Readonly<Record<QueueAdminRefusal['why'], ManagementFailure['code']>> = {
   busy: 'in-use',
@@ -75,7 +80,7 @@ const failureCodes: Readonly<Record<QueueAdminRefusal['why'], ManagementFailure[
   unknown: 'outcome-unknown',
 };
 
-/** Lets clients list and delete what operators can, with the same services. */
+/** Lets clients list, delete and retry what operators can, with the same services. */
 export class ManagementService implements ManagementSource {
   readonly #ports: ManagementServicePorts;
   readonly #names: Readonly<Record<'queue' | 'topic', FollowedNames>>;
@@ -126,7 +131,32 @@ export class ManagementService implements ManagementSource {
     return { code: failureCodes[result.why], reason };
   }
 
-  noteDeniedDeletion(request: DeletionRequest, reason: string): void {
+  async changeDeadLetters(request: DeadLetterRequest): Promise<ChangedDeadLetters | ManagementFailure> {
+    const { queues, audit, featureLevel } = this.#ports;
+    if (featureLevel() < deadLetterRequestsLevel) {
+      const reason = `clients can change dead letters from feature level ${deadLetterRequestsLevel} on: upgrade all nodes`;
+      return { code: 'unsupported', reason };
+    }
+    const { destination: queue, cameFrom } = request;
+    const order: QueueAdminRequest =
+      request.action === 'retry'
+        ? { type: 'retry', queue, cameFrom }
+        : { type: request.action, queue, cameFrom, id: request.id };
+    const event = this.#describe(request);
+    const result = await queues.carryOut(order, (name) => name === cameFrom);
+    const { messages } = result;
+    if (result.done) {
+      audit({ ...event, result: 'done', messages });
+      return { messages, stayed: result.stayed ?? 0 };
+    }
+    const { why, reason } = result;
+    audit({ ...event, result: messages > 0 || why === 'unknown' ? 'failed' : 'refused', reason, messages });
+    if (why === 'not-found') return { messages, stayed: 0 };
+    if (why === 'refused') return { code: 'unsupported', reason };
+    return { code: result.isFull === true ? 'queue-full' : failureCodes[why], reason };
+  }
+
+  noteDenial(request: DeletionRequest | DeadLetterRequest, reason: string): void {
     this.#ports.audit({ ...this.#describe(request), result: 'refused', reason });
   }
 
@@ -134,10 +164,12 @@ export class ManagementService implements ManagementSource {
     this.#ports.audit({ ...this.#describe(request), action: 'remove-jobs', result: 'done' });
   }
 
-  #describe({ destination, session, user }: DeletionRequest): Omit<DeletionEvent, 'result'> {
+  #describe(request: DeletionRequest | DeadLetterRequest): Omit<DeletionEvent, 'result'> {
+    const { destination, session, user } = request;
+    const action = 'action' in request ? request.action : 'delete';
     const host = hostOf(destination);
     const address = this.#ports.addressOf(session);
-    return { action: 'delete', user, address, subject: plainName(destination), ...(host !== defaultHost && { host }) };
+    return { action, user, address, subject: plainName(destination), ...(host !== defaultHost && { host }) };
   }
 
   async #hasSubscribers(topic: string): Promise<boolean> {

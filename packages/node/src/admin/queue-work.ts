@@ -260,6 +260,7 @@ export class QueueWork {
 
   /** The queues that the request concerns, starting with the cursor's. */
   *#queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor): Steps<readonly string[]> {
+    if (order.type === 'retry' && order.cameFrom !== undefined) return order.queue === null ? [] : [order.queue];
     if (order.type !== 'retry') return order.queue === null ? [] : [...new Set([cursor.queue, order.queue])];
     const host = order.queue === null ? (order.host ?? defaultHost) : hostOf(order.queue);
     const names: string[] = [];
@@ -275,7 +276,7 @@ export class QueueWork {
     const queueAdmin = this.#ports.broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
     if (order.type === 'delete' && queue !== order.queue) return this.#dropDelayed(order.queue, cursor);
-    const cameFrom = order.type === 'retry' && order.queue !== null && order.queue !== queue ? order.queue : null;
+    const cameFrom = order.type === 'retry' ? (order.cameFrom ?? (order.queue === queue ? null : order.queue)) : null;
     const of = order.type !== 'retry' ? 'all' : cameFrom === null ? 'dead' : { cameFrom };
     const selector = order.type === 'move' ? order.selector : null;
     const foundMax = selector === null ? Math.min(commandMessagesMax, left ?? Infinity) : 1;

@@ -27,9 +27,16 @@ export type QueueAdminRequest =
     }
   /**
    * Returns dead letters to their original queues. With a `queue`, these are the dead letters that are in that queue or
-   * came from it. With null, they are all dead letters of `host`, or of the default host if `host` is absent.
+   * came from it. With null, they are all dead letters of `host`, or of the default host if `host` is absent. With
+   * `cameFrom`, they are only those that are in `queue` and came from that other queue.
    */
-  | { readonly type: 'retry'; readonly queue: string | null; readonly host?: string; readonly ignoreLimits?: boolean }
+  | {
+      readonly type: 'retry';
+      readonly queue: string | null;
+      readonly host?: string;
+      readonly cameFrom?: string;
+      readonly ignoreLimits?: boolean;
+    }
   | (MessageRequest & { readonly type: 'retry-message' })
   | (MessageRequest & { readonly type: 'delete-message' })
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
@@ -50,6 +57,8 @@ export interface MessageRequest {
   readonly type: 'retry-message' | 'delete-message';
   readonly queue: string;
   readonly id: number;
+  /** The message must be a dead letter from this queue. */
+  readonly cameFrom?: string;
   readonly ignoreLimits?: boolean;
 }
 
@@ -72,6 +81,8 @@ export interface QueueAdminRefusal {
   readonly why: 'refused' | 'not-found' | 'busy' | 'outdated' | 'no-leader' | 'unknown';
   /** For operators. */
   readonly reason: string;
+  /** With `busy`: the message does not fit into its queue. */
+  readonly isFull?: true;
   /** Number of messages that were certainly processed before the request ended. */
   readonly messages: number;
 }

@@ -123,9 +123,9 @@ function isSelector(json: unknown): json is string {
 const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<unknown>>> = {
   purge: withFields({ queue: isQueueName }),
   move: withFields({ queue: isQueueName, to: isQueueName, selector: orNull(isSelector), count: orNull(isCount) }),
-  retry: withFields({ queue: orNull(isQueueName), host: orAbsent(isText) }),
-  'retry-message': withFields({ queue: isQueueName, id: isCount }),
-  'delete-message': withFields({ queue: isQueueName, id: isCount }),
+  retry: withFields({ queue: orNull(isQueueName), host: orAbsent(isText), cameFrom: orAbsent(isText) }),
+  'retry-message': withFields({ queue: isQueueName, id: isCount, cameFrom: orAbsent(isText) }),
+  'delete-message': withFields({ queue: isQueueName, id: isCount, cameFrom: orAbsent(isText) }),
   pause: withFields({ queue: isQueueName }),
   resume: withFields({ queue: isQueueName }),
   delete: withFields({ queue: isQueueName, forced: isFlag, ofRemovedHost: orAbsent(isFlag) }),

@@ -146,16 +146,17 @@ export class DeferredSends {
 
   /**
    * Whether the frame must wait until all deferred frames are done. A DISCONNECT always must. While a COMMIT is
-   * deferred, so must an UNSUBSCRIBE, which would void the COMMIT's ACKs, and a frame that reuses the id of that
-   * transaction. A worker's readers of job states come and go, and have no ACKs in transactions.
+   * deferred, so must an UNSUBSCRIBE that could void the COMMIT's ACKs, and a frame that reuses the id of that
+   * transaction.
    */
   #followsAll(frame: Frame): boolean {
     if (frame.command === 'DISCONNECT') return true;
     if (this.#committing.size === 0) return false;
     if (frame.command !== 'UNSUBSCRIBE') return this.#committing.has(frame.header('transaction'));
-    const { deliveries, broker } = this.#parts.session.context;
-    const subscription = deliveries.findById(frame.header('id') ?? '');
-    return subscription === undefined || !this.#isJobStates(broker.toCanonical(subscription.destination));
+    const subscription = this.#parts.session.context.deliveries.findById(frame.header('id') ?? '');
+    if (subscription === undefined) return true;
+    // After `drain`, the client can still settle its messages.
+    return subscription.hasUnacknowledgedInTransaction && frame.header('drain') !== 'true';
   }
 
   #isJobStates(destination: string): boolean {

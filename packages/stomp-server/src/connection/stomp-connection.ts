@@ -92,8 +92,8 @@ export class StompConnection implements SessionEndpoint {
       onLink: options.onLink && ((link) => this.#becomeLink(link)),
       onTransactionBegun: () =>
         this.#deadlines.watchTransactions(() => this.#isReading && !this.#frameQueue.hasWaitingFrames),
-      onCompleted: (request, refusal) => {
-        this.#session.complete(request, refusal);
+      onCompleted: (request, outcome) => {
+        this.#session.complete(request, outcome);
         this.recheckAccess();
         this.flush();
       },

@@ -204,6 +204,12 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
         'For a SEND with a [key](../clients/keys.md#keys-in-stomp): `stored`, `kept`, `removed`, `present`, `outdated` or `absent`.',
       ],
       ['lockstep-key-alias', 'With `kept`: the alias of the message that has the key, if it has one.'],
+      [
+        'lockstep-dead-letter-queue',
+        'For a [request for dead letters](destinations.md#retry-and-remove-dead-letters) with `find`: the queue that gets them.',
+      ],
+      ['lockstep-changed', 'With `retry` or `remove`: the number of dead letters that have left that queue.'],
+      ['lockstep-stayed', 'With `retry`: the number of dead letters that could not return.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
       [
         'x-stream-origin',

@@ -45,6 +45,6 @@ export const nackHeaders: HeaderTable<NackHeaders> = {
   error: optionalHeader(
     'error',
     textType(),
-    'Why the consumer has failed. If this NACK makes a dead letter, the first 256 bytes become its `dead-letter-error`.',
+    'Why the consumer has failed. If this NACK makes a dead letter, the first 960 bytes become its `dead-letter-error`. A colon or a backslash counts twice.',
   ),
 };

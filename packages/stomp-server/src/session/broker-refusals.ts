@@ -41,7 +41,7 @@ export function failedRequest(
   if (where === '') return new FrameError({ code, message: `${command}: ${reason}` });
   // Some reasons already begin with the destination.
   const message = `${command} ${reason.startsWith(`${where}: `) ? '' : `${where}: `}${reason}`;
-  return new FrameError({ code, message });
+  return new FrameError({ code, message, isTemporary: code === 'queue-full' });
 }
 
 /** `reason`: the text of the refusal, as far as the client may see it. */

@@ -6,7 +6,7 @@ import { findFailedDelivery } from './deliveries/failed-delivery.ts';
 import { writeStartReceipt } from './deliveries/message-frame.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionHandshake } from './session-handshake.ts';
-import type { SessionRequestFailure } from './monitoring/service-requests.ts';
+import type { SessionRequestAnswer, SessionRequestFailure } from './monitoring/service-requests.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import type { SessionContext } from './session-context.ts';
 import type { SessionLife } from './session-life.ts';
@@ -37,6 +37,22 @@ export class ReplyHandler {
       writeStartReceipt(this.#context.writer, request.receipts.shift()!, reply.start);
     if (request.receipts !== null) writeReceipts(this.#context, request, request.receipts, reply.key);
     if (this.#life.isFinishing && this.#context.unanswered.count === 0) this.#life.finishWhenDone();
+  }
+
+  /** Confirms a request for which a service of the node has a result. */
+  handleAnswer(token: number, { headers }: SessionRequestAnswer): void {
+    const { unanswered, writer, usedRequests } = this.#context;
+    const request = unanswered.takeAnswered(token);
+    if (request === undefined || this.#life.isOver) return;
+    if (request.hasReceipt) {
+      writer.begin('RECEIPT');
+      writer.header('receipt-id', request.receipts!.shift()!);
+      for (const [name, value] of Object.entries(headers)) writer.header(name, String(value));
+      writer.end();
+    }
+    for (const receipt of request.receipts ?? []) writer.receipt(receipt);
+    this.#life.finishWhenDone();
+    usedRequests?.proceed();
   }
 
   /** Answers a request that a service of the node has failed, and not the broker. */

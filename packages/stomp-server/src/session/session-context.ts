@@ -3,7 +3,7 @@ import { Deliveries } from './deliveries/deliveries.ts';
 import { ExchangeDestinations } from './names/exchange-destinations.ts';
 import { ChosenNames } from './names/chosen-names.ts';
 import { ServiceRequests } from './monitoring/service-requests.ts';
-import type { SessionRequestFailure } from './monitoring/service-requests.ts';
+import type { SessionRequestOutcome } from './monitoring/service-requests.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './names/temporary-destinations.ts';
@@ -76,7 +76,7 @@ export interface SessionEvents {
    * A request that does not go to the broker is done: a new token has been checked, or one of `ServiceRequests`. The
    * connection passes this on to `Session.complete`.
    */
-  onCompleted?(request: number, refusal: SessionRequestFailure | null): void;
+  onCompleted?(request: number, outcome: SessionRequestOutcome): void;
   /**
    * Calls `write`, which writes frames that no frame and no effect has caused. Resolves when the client has room for
    * more, or the session is over.

@@ -17,7 +17,7 @@ import { writeRefusal } from './write-answers.ts';
 import type { Access, Admission, Effect } from '@lockstep/core';
 
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
-import type { SessionRequestFailure } from './monitoring/service-requests.ts';
+import type { SessionRequestOutcome } from './monitoring/service-requests.ts';
 import type { SessionEvents, SessionOptions } from './session-context.ts';
 import type { DropCause } from './session-life.ts';
 import type { WrittenMessages } from './subscribe/subscription.ts';
@@ -175,9 +175,10 @@ export class Session {
   }
 
   /** See `SessionEvents.onCompleted`. */
-  complete(token: number, refusal: SessionRequestFailure | null): void {
-    if (refusal === null) this.handleEffect({ type: 'reply', session: this.context.id, token, refusal });
-    else this.#replies.handleFailure(token, refusal);
+  complete(token: number, outcome: SessionRequestOutcome): void {
+    if (outcome === null) this.handleEffect({ type: 'reply', session: this.context.id, token, refusal: null });
+    else if ('headers' in outcome) this.#replies.handleAnswer(token, outcome);
+    else this.#replies.handleFailure(token, outcome);
   }
 
   /**

@@ -43,6 +43,13 @@ export function findFailedDelivery(
 export function toSettlementError(text: string): Pick<Settlement, 'error'> {
   const line = escapeControls(text.replace(/\s+/g, ' ').trim().slice(0, deadLetterErrorBytesMax));
   if (line === '') return {};
-  const bytes = Buffer.alloc(deadLetterErrorBytesMax);
-  return { error: bytes.toString('utf8', 0, bytes.write(line)) };
+  let bytes = 0;
+  let length = 0;
+  for (const character of line) {
+    bytes += character === ':' || character === '\\' ? 2 : Buffer.byteLength(character);
+    if (bytes > deadLetterErrorBytesMax) break;
+    length += character.length;
+  }
+  // The copy does not keep the whole text alive.
+  return { error: Buffer.from(line.slice(0, length)).toString() };
 }

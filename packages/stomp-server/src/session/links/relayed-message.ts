@@ -1,5 +1,4 @@
 import {
-  deadLetterErrorBytesMax,
   defaultPriority,
   joinDeadLetterReason,
   noAttributes,
@@ -14,6 +13,7 @@ import {
   resemblesDeadLetterQueue,
   routeHeader,
 } from '@lockstep/kernel';
+import { toSettlementError } from '../deliveries/failed-delivery.ts';
 import { escapeText, HeaderSearch, markWithheld, stripHeaders, transcodeHeaderBlock } from '../../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from '../send/attributes.ts';
 import { envelopeOfVersion, hasCountedBody, versionOf } from '../../codec/envelope.ts';
@@ -202,7 +202,7 @@ function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> |
   const originalDestination = frame.header('original-destination') ?? '';
   if (!isNamedDestination(originalDestination) || !hasBareName(originalDestination)) return null;
   const reason = frame.header('dead-letter-reason');
-  const error = frame.header('dead-letter-error')?.slice(0, deadLetterErrorBytesMax);
+  const { error } = toSettlementError(frame.header('dead-letter-error') ?? '');
   if (reason !== undefined) return { reason: joinDeadLetterReason(reason, error), originalDestination };
   const cause = frame.header('dlqDeliveryFailureCause');
   const hasRegistration = (cause ?? frame.header('originalExpiration')) !== undefined;

@@ -33,7 +33,7 @@ export function requestDeletion(frame: Frame, context: SessionContext, source: M
   const request = { destination: broker.toCanonical(destination), session, user: access.user };
   const denial = context.check('SEND', [{ action: 'end', destination, role: 'deletion of' }]);
   if (denial !== null) {
-    source.noteDeniedDeletion(request, denial.message);
+    source.noteDenial(request, denial.message);
     return denial;
   }
   return requests.add(frame, destination, written.length, async () => {

@@ -12,17 +12,25 @@ export interface SessionRequestFailure {
   readonly reason: string;
 }
 
+/** A request has succeeded, and its RECEIPT has these headers. */
+export interface SessionRequestAnswer {
+  readonly headers: Readonly<Record<string, string | number>>;
+}
+
+/** Null: the request has succeeded, and has a plain RECEIPT. */
+export type SessionRequestOutcome = SessionRequestFailure | SessionRequestAnswer | null;
+
 /** The parts of a `SessionContext` that the requests use. */
 interface RequestContext {
   readonly id: SessionId;
   readonly broker: Pick<HostBroker, 'submit'>;
   readonly unanswered: PendingBrokerRequests;
-  readonly events: { onCompleted?(request: number, failure: SessionRequestFailure | null): void };
+  readonly events: { onCompleted?(request: number, outcome: SessionRequestOutcome): void };
   expedite(): void;
 }
 
 /** Carries out a request. It never rejects. */
-type Task = () => Promise<SessionRequestFailure | null>;
+type Task = () => Promise<SessionRequestOutcome>;
 
 /** The checks for the destination to which a request's replies go. */
 export function planReplies(replyTo: string): Plan {
@@ -84,7 +92,7 @@ export class ServiceRequests {
     const next = this.#waiting.peek();
     if (next === undefined || this.#isStopped || !unanswered.isOldest(next.token)) return;
     this.#waiting.shift();
-    void next.task().then((failure) => (this.#isStopped ? undefined : events.onCompleted?.(next.token, failure)));
+    void next.task().then((outcome) => (this.#isStopped ? undefined : events.onCompleted?.(next.token, outcome)));
   }
 
   sendReplies(destination: string, messages: readonly NewMessage[]): Promise<void> {

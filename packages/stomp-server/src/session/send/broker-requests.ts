@@ -3,6 +3,7 @@
 import { TOKEN_DESTINATION } from '@lockstep/core';
 import {
   artemisManagementQueue,
+  deadLettersDestination,
   deletionDestination,
   isChosenName,
   isOwnTemporary,
@@ -14,6 +15,7 @@ import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeader } from '../../headers/header-rule.ts';
 import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
 import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
+import { requestDeadLetters } from '../monitoring/dead-letter-request.ts';
 import { requestDeletion } from '../monitoring/deletion-request.ts';
 import { requestStatistics } from '../monitoring/statistics-request.ts';
 import { readChosenName, toSendDestination } from '../names/destination.ts';
@@ -72,6 +74,13 @@ const brokerRequests: readonly BrokerRequest[] = [
       destination === deletionDestination && context.services.management !== undefined,
     isRequested: () => true,
     carryOut: (frame, _written, { context }) => requestDeletion(frame, context, context.services.management!()),
+  },
+  {
+    form: 'written',
+    isAddress: (destination, { context }) =>
+      destination === deadLettersDestination && context.services.management !== undefined,
+    isRequested: () => true,
+    carryOut: (frame, _written, { context }) => requestDeadLetters(frame, context, context.services.management!()),
   },
   {
     form: 'canonical',

@@ -43,6 +43,15 @@ const connectionPrefetchBytes = 128 * 1024 * 1024;
 
 const unsubscribeHeaders = { ...durableHeaders, ...drainHeaders };
 
+/** What the client wrote in a SUBSCRIBE. */
+interface AskedSubscription {
+  /** The destination. */
+  readonly written: string;
+  readonly selector: string;
+  /** Its `transformation` asks for JSON. */
+  readonly wantsJson: boolean;
+}
+
 /** Handles SUBSCRIBE and UNSUBSCRIBE (STOMP 1.2, SUBSCRIBE, UNSUBSCRIBE). */
 export class SubscribeHandler {
   /** Null until the client asks for that list. */
@@ -53,8 +62,7 @@ export class SubscribeHandler {
   #lastNumber = 0;
   /** The subscriptions made by `awaitReplies`, by destination. */
   readonly #replySubscriptions = new Map<string, Subscription>();
-  /** The destination as the client wrote it, and whether its `transformation` asks for JSON. */
-  readonly #asked = new Map<Subscription, { readonly written: string; readonly wantsJson: boolean }>();
+  readonly #asked = new Map<Subscription, AskedSubscription>();
   /** The names of the durable subscriptions. */
   readonly #durableNames = new Map<Subscription, string>();
   /**
@@ -121,7 +129,7 @@ export class SubscribeHandler {
     const more = { ...checked, ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
     const added = this.#addSubscription(request, frame.header('receipt'), more);
     const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
-    this.#asked.set(added, { written, wantsJson });
+    this.#asked.set(added, { written, selector: selectorOf(frame), wantsJson });
     for (const expiry of expiries) context.broker.submit(expiry);
     return null;
   }
@@ -140,6 +148,12 @@ export class SubscribeHandler {
   #pull(frame: Frame, subscription: Subscription): FrameError | null {
     const wait = readHeader(frame, subscribeHeaders.pull)!;
     if (wait instanceof FrameError) return wait;
+    const selector = selectorOf(frame);
+    if (selector !== '' && selector !== this.#asked.get(subscription)!.selector) {
+      const message = `SUBSCRIBE: subscription ${quoteForError(subscription.id)} pulls with another selector`;
+      const hint = 'Give each selector an id of its own, or end the subscription with UNSUBSCRIBE first.';
+      return new FrameError({ code: 'invalid-frame', message, hint });
+    }
     if (wait !== 'none' && subscription.isDraining) {
       const message = `SUBSCRIBE: subscription ${quoteForError(subscription.id)} is draining, and cannot pull`;
       return new FrameError({ code: 'invalid-frame', message, hint: 'End it with UNSUBSCRIBE, and subscribe again.' });
@@ -455,6 +469,11 @@ export class SubscribeHandler {
     subscription.hasEnded = true;
     broker.submit({ type: 'unsubscribe', session, token, subscription: subscription.number });
   }
+}
+
+function selectorOf(frame: Frame): string {
+  const selector = readHeader(frame, subscribeHeaders.selector);
+  return selector instanceof FrameError ? '' : selector;
 }
 
 function sourceOf(destination: string, options: SubscriptionOptions | null): MessageSource {
