@@ -1,7 +1,7 @@
 /** Runs `examples/job-service` and `examples/chat` with the packed package, while nodes are killed. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,6 +28,7 @@ mkdirSync(installed, { recursive: true });
 // The package has no dependencies, so this installs it.
 await runCommand(['tar', '-xzf', await testedTarball(folder), '--strip-components=1'], { cwd: installed });
 for (const name of ['job-service', 'chat']) cpSync(join(root, 'examples', name), folder, { recursive: true });
+for (const name of ['zod', '@types']) symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
 
 const config = 'destinations: [{ match: /topic/room.>, retainFor: 1h }]';
 const [chromium, cluster] = await Promise.all([Chromium.start(), ProcessCluster.start({ config })]);
@@ -63,7 +64,7 @@ function start(file: string, broker: string, limitMs = 600_000) {
   };
 }
 
-const [worker, api, pages] = [start('worker.js', tcpUri), start('api.js', tcpUri), start('serve.js', wsUri)];
+const [worker, api, pages] = [start('worker.ts', tcpUri), start('api.ts', tcpUri), start('serve.js', wsUri)];
 const apiUrl = await api.url();
 const page = await chromium.open(await pages.url());
 const pageShows = (condition: string): Promise<unknown> =>
@@ -104,6 +105,12 @@ t.test('the module for browsers is small, needs nothing of Node.js, and is what 
     await page.evaluate("import('lockstep/client').then(Object.keys)"),
     Object.keys(await import('@lockstep/client')),
   );
+});
+
+t.test('the job service compiles with the types of the package', async (t) => {
+  const settings = ['--strict', '--exactOptionalPropertyTypes', '--module', 'nodenext', '--types', 'node'];
+  const files = ['--noEmit', '--allowImportingTsExtensions', 'api.ts', 'worker.ts'];
+  t.equal(await runCommand([join(root, 'node_modules/.bin/tsc'), ...settings, ...files], { cwd: folder }), '');
 });
 
 t.test('no job, reply or chat message is lost when the master is killed, and then their own node', async (t) => {
@@ -212,7 +219,7 @@ t.test('a job that is not JSON becomes a dead letter, and the worker goes on', a
   const deadLetter = (await Promise.race([deadLetters.next(), workerEnded]))?.value;
   t.equal(deadLetter?.text(), 'plain text');
   await deadLetter?.ack();
-  await until('the last report', () => worker.count('invoice plain text, attempt 3') > 0);
+  await until('the last report', () => worker.count('invoice plain text, attempt 1: the data is not JSON') > 0);
 });
 
 t.test(
@@ -220,12 +227,9 @@ t.test(
   async (t) => {
     t.same(await call('/prices/gin'), [404, { error: 'we do not sell gin' }]);
     await call('/invoices/0', ['gin']);
-    await using client = await connect(tcpUri);
-    const { value } = await (await client.subscribe('/queue/ActiveMQ.DLQ')).next();
-    t.same(
-      [value?.json(), value?.headers.get('dead-letter-error')],
-      [{ number: '0', items: ['gin'] }, 'we do not sell gin'],
-    );
+    await reach(`${apiUrl}/failed-invoices`, /gin/);
+    const error = { name: 'Error', message: 'we do not sell gin', code: 'unknown-item' };
+    t.same(await call('/failed-invoices'), [200, [{ data: { number: '0', items: ['gin'] }, error }]]);
     t.same(await Promise.all([worker.stop(), api.stop()]), [
       [0, null],
       [0, null],
@@ -241,7 +245,7 @@ t.test(
 );
 
 t.test('a stopping API closes a connection that is in use, so that a proxy cannot keep it running', async (t) => {
-  const stopping = start('api.js', tcpUri);
+  const stopping = start('api.ts', tcpUri);
   const url = await stopping.url();
   const isRefused = (): Promise<boolean> =>
     fetch(url, { method: 'HEAD' }).then(
@@ -288,6 +292,33 @@ t.test('a page needs the whole client for handles and signals', async (t) => {
   t.same(result, ['a page needs connect of lockstep/client/jobs for this', ['tea', false]]);
 });
 
+t.test('a page has a typed queue, and retries its failed jobs', async (t) => {
+  const [whole, valibot] = [
+    join(installed, 'build/browser/client-jobs.js'),
+    new URL(import.meta.resolve('valibot')),
+  ].map((file) => JSON.stringify(readFileSync(file, 'utf8')));
+  const result = await page.evaluate(`(async () => {
+    const load = (source) => import(URL.createObjectURL(new Blob([source], { type: 'text/javascript' })));
+    const [{ connect, UnrecoverableError }, v] = [await load(${whole}), await load(${valibot})];
+    const client = await connect('${wsUri}');
+    const queue = client.queue('typed', { schema: v.object({ n: v.optional(v.number(), 1) }), result: v.number() });
+    const refusal = await queue.send({ n: 'one' }).catch(({ code }) => code);
+    let finish;
+    const retried = new Promise((resolve) => (finish = resolve));
+    await queue.work(({ data, redelivered }) => {
+      if (!redelivered) throw new UnrecoverableError('no', { cause: new RangeError('far') });
+      finish(data);
+      return data.n;
+    });
+    const { cause } = await (await queue.submit({})).result().catch((error) => error);
+    const failed = await Array.fromAsync(queue.failed());
+    const outcome = [refusal, cause.cause.name, failed.map(({ error }) => error.cause), await failed[0].retry(), await retried];
+    await client.close();
+    return outcome;
+  })()`);
+  t.same(result, ['invalid-data', 'RangeError', [{ name: 'RangeError', message: 'far' }], true, { n: 1 }]);
+});
+
 t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart-beats', async (t) => {
   // Without heart-beats, the broker closes the connection after two intervals.
   const events = await page.evaluate(`import('lockstep/client').then(({ connect }) => new Promise((resolve) => {
@@ -306,7 +337,7 @@ t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart
 t.test('handles and the schedule outlive kill -9 of a worker and of the master', async (t) => {
   cluster.revive(own);
   await cluster.connected();
-  const [first, front, back] = [start('worker.js', tcpUri), start('api.js', tcpUri), start('api.js', tcpUri)];
+  const [first, front, back] = [start('worker.ts', tcpUri), start('api.ts', tcpUri), start('api.ts', tcpUri)];
   const [frontUrl, backUrl] = [await front.url(), await back.url()];
   /** One instance of the API adds the job, and the other instance follows the job's progress. */
   const add = async (...numbers: number[]): Promise<string> =>
@@ -320,7 +351,7 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   await reach(long, /"running".*"found":1/);
 
   await first.stop('SIGKILL');
-  const second = start('worker.js', tcpUri);
+  const second = start('worker.ts', tcpUri);
   await until('the repetition', () => second.count('statement of 1, 9001') > 0);
   const victim = await cluster.settled();
   await cluster.kill(victim);
@@ -356,7 +387,7 @@ t.test('the API exits with an error and the chat page says so, when their client
   // Without `failover:`, a client gives up with its connection, as it otherwise does after ten refused logins.
   const node = cluster.nodes.find((one) => cluster.isRunning(one))!;
   const [lonelyApi, lonelyPages] = [
-    start('api.js', cluster.uriOf(node)),
+    start('api.ts', cluster.uriOf(node)),
     start('serve.js', `ws://127.0.0.1:${node.wsPort}`),
   ];
   await lonelyApi.url();
@@ -373,7 +404,7 @@ t.test('while no broker runs, the API answers with 503, and can be stopped', asy
   const node = cluster.nodes.find((one) => cluster.isRunning(one))!;
   for (const other of cluster.nodes) if (!cluster.isRunning(other)) cluster.revive(other);
   await cluster.settled();
-  const lonely = start('api.js', `failover:(${cluster.uriOf(node)})`, 100);
+  const lonely = start('api.ts', `failover:(${cluster.uriOf(node)})`, 100);
   const url = await lonely.url();
   await Promise.all(cluster.nodes.map((one) => cluster.kill(one)));
   const calls = [

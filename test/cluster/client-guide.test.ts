@@ -1,5 +1,6 @@
 /** Runs the programs of the client guide and of the README, with other ports. */
 import { readFile, writeFile } from 'node:fs/promises';
+import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { spawn } from 'node:child_process';
 import t from 'tap';
@@ -20,16 +21,18 @@ const outputs = [
   '{"short":true}\n',
   '6\n',
   'ann\n',
+  'welcome, ann\n',
   'hello en\n',
   '24\n',
   'apples: 3 €\n',
-  'tea\n6\n',
+  '1\nUnrecoverableError no server for bob@example.invalid\n',
+  '6\n',
 ];
 
 async function readPrograms(): Promise<string[]> {
   const ports = cluster.nodes.map(({ stompPort }) => String(stompPort));
   const text = await readFile(new URL('../../README.md', import.meta.url), 'utf8');
-  const blocks = [...text.matchAll(/^```js\n(.*?)^```$/gms)].map(([, program = '']) => program);
+  const blocks = [...text.matchAll(/^```[jt]s\n(.*?)^```$/gms)].map(([, program = '']) => program);
   return [...clientPrograms(), ...blocks].map((program) =>
     program
       .replaceAll("'lockstep/client'", "'@lockstep/client'")
@@ -42,7 +45,8 @@ async function readPrograms(): Promise<string[]> {
 /** Runs a program from a folder in which it finds the package. Calls back at each line that it prints. */
 async function run(program: string, index: number, onLine: (line: string, stop: () => void) => void): Promise<string> {
   const file = join(import.meta.dirname, `../node_modules/.guide-${index}.mjs`);
-  await writeFile(file, program);
+  // Node.js does not strip types in that folder.
+  await writeFile(file, stripTypeScriptTypes(program));
   const child = spawn(process.execPath, [file], { stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {

@@ -56,6 +56,7 @@ export function clientPrograms(): readonly string[] {
     'streams',
     'lockstep-client',
     'transactions',
+    'typed-queues',
   ];
   return pages.flatMap((page) => blocksOf(`clients/${page}`)).filter((block) => block.includes("'lockstep/client'"));
 }

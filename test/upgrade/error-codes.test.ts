@@ -176,6 +176,17 @@ t.test(`a cluster with nodes of ${newestRelease}`, async (t) => {
     await prepare(t, upgraded);
     await checkFrames(t, upgraded);
   });
+  await t.test('a typed queue works, but its dead letters are out of reach', async (t) => {
+    await using atOld = await connect(cluster.uriOf(old), ann);
+    await using atUpgraded = await connect(cluster.uriOf(upgraded), ann);
+    const queue = atOld.queue<number, number>('typed');
+    await queue.work(({ data }) => 2 * data);
+    t.equal(await (await queue.submit(2)).result(), 4);
+    const refusal = { errorCode: 'unsupported', message: /cannot list or change the dead letters/, advice: /0\.12/ };
+    await t.rejects(queue.failed().next(), refusal);
+    await t.rejects(queue.retryFailed(), refusal);
+    await t.rejects(atUpgraded.queue('typed').retryFailed(), { errorCode: 'unsupported', message: /feature level 12/ });
+  });
   await until('the upgraded node to be the master', async () => {
     await lockstep('transfer', upgraded.id, '--admin', `http://ann:guest@127.0.0.1:${upgraded.adminPort}`);
     return (await cluster.settled()) === upgraded;

@@ -1,5 +1,5 @@
 /** The small client for browsers. It has the exports and the types of `index.ts`, and refuses the calls of `jobs`. */
-import { isUnrecoverable, StompClientError } from './connection/client-error.ts';
+import { StompClientError, UnrecoverableError } from './connection/client-error.ts';
 import { FailoverClient } from './failover-client.ts';
 import { messageOfError } from './outgoing-message.ts';
 import { runtimeForPage } from './runtime/browser-runtime.ts';
@@ -34,7 +34,10 @@ class PageClient extends FailoverClient implements StompClient {
         return 'done';
       } catch (thrown) {
         worker.noteFailure(job, thrown);
-        return { requeue: options.attempts !== 1 && !isUnrecoverable(thrown), error: messageOfError(thrown) };
+        return {
+          requeue: options.attempts !== 1 && !(thrown instanceof UnrecoverableError),
+          error: messageOfError(thrown),
+        };
       }
     };
   }

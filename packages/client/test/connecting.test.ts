@@ -1,10 +1,12 @@
 import t from 'tap';
 
+import { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import { ClientBench, codeOf, FAILOVER } from './support.ts';
 
 /** The delays between attempts to connect after a connection is lost, in milliseconds. */
-async function reconnectDelays(options: string, count: number): Promise<number[]> {
+async function reconnectDelays(options: string, count: number, limits: ClientBench['limits'] = {}): Promise<number[]> {
   const bench = new ClientBench();
+  bench.limits = limits;
   await bench.broker('one');
   const client = await bench.connect(`failover:(tcp://one:61613)?${options}`, {
     onDisconnected: () => times.push(bench.nowMs),
@@ -22,6 +24,18 @@ t.test('the options of the URI set the delays between attempts to connect', asyn
   t.same(await reconnectDelays('initialReconnectDelay=100&maxReconnectDelay=300', 4), [100, 200, 300, 300]);
   t.same(await reconnectDelays('initialReconnectDelay=100&useExponentialBackOff=false', 3), [100, 100, 100]);
   t.same(await reconnectDelays('initialReconnectDelay=100&backOffMultiplier=3', 3), [100, 300, 900]);
+});
+
+t.test('in Node.js, an unreachable broker is tried about every 2 s, unless the URI has limits', async (t) => {
+  const { unreachableDelayMs } = new NodeRuntime({}, true);
+  const lastDelays = async (options: string): Promise<number[]> =>
+    (await reconnectDelays(options, 14, { unreachableDelayMs })).slice(-5);
+  const delays = await lastDelays('');
+  t.ok(delays.every((ms) => ms >= 1500 && ms <= 2500) && new Set(delays).size > 1, delays.join());
+  const growing = [5120, 10_240, 20_480, 30_000, 30_000];
+  t.same(await lastDelays('maxReconnectDelay=30000'), growing);
+  t.same(await lastDelays('maxReconnectAttempts=20'), growing, 'the client gives up no sooner');
+  t.same((await reconnectDelays('', 14)).slice(-5), growing, 'a browser');
 });
 
 t.test('after maxReconnectAttempts, the client closes and its waiting sends reject', async (t) => {

@@ -123,6 +123,8 @@ export class ClientBench {
   readonly events: string[] = [];
   /** Raise it to imitate a freeze of the clients: their time jumps, and their timers fire late. */
   frozenMs: number = 0;
+  /** See `ClientRuntime`. */
+  limits: { readonly unreachableDelayMs?: number } = {};
   /** Sees what the clients write, at the moment when they write it. */
   onWrite: (chunk: Uint8Array) => void = () => {};
   readonly #client = this.world.host('client').start();
@@ -151,6 +153,7 @@ export class ClientBench {
       return connecting;
     };
     const runtime = {
+      ...this.limits,
       network: { connect },
       clock: {
         monotonicMs: () => clock.monotonicMs() + this.frozenMs,

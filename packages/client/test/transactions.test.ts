@@ -22,6 +22,18 @@ t.test('a transaction is sent only when it is committed', async (t) => {
   t.equal(await codeOf(transaction.commit()), 'misuse');
 });
 
+t.test('a transaction refuses unknown options, and ends with its block', async (t) => {
+  const bench = new ClientBench();
+  await bench.broker('one');
+  const transaction = (await bench.connect('tcp://one:61613')).begin();
+  {
+    using inBlock = transaction;
+    t.throws(() => inBlock.send('/queue/a', 'x', { delay: 5 } as never), { message: /no option 'delay'/ });
+    inBlock.send('/queue/a', 'x', { delayMs: undefined });
+  }
+  await t.rejects(transaction.commit(), { message: 'the transaction has ended' });
+});
+
 t.test('a refused SEND rejects the commit of its transaction', async (t) => {
   const bench = new ClientBench();
   const one = await bench.broker('one');

@@ -99,20 +99,9 @@ export function isTemporaryError(error: unknown): boolean {
   return error instanceof StompClientError && error.isTemporary;
 }
 
-const UNRECOVERABLE = Symbol.for('lockstep.unrecoverable');
-
 /** A handler of `work` throws this error, or one of a subclass, to make its job a dead letter without a further attempt. */
 export class UnrecoverableError extends Error {
   override name = 'UnrecoverableError';
-
-  static {
-    Object.defineProperty(this.prototype, UNRECOVERABLE, { value: true });
-  }
-}
-
-/** A program that both imports and requires the client has the class twice, so `instanceof` would not do. */
-export function isUnrecoverable(error: unknown): boolean {
-  return UNRECOVERABLE in Object(error);
 }
 
 /**

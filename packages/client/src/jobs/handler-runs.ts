@@ -1,5 +1,5 @@
 import { checkMs } from '../check-arguments.ts';
-import { HandlerError, isUnrecoverable, StompClientError } from '../connection/client-error.ts';
+import { HandlerError, StompClientError, UnrecoverableError } from '../connection/client-error.ts';
 import { RELEASE } from '../incoming-message.ts';
 import { outcomeOfUnfinished } from '../job-worker.ts';
 import { CANCELLATION } from './job-records.ts';
@@ -188,5 +188,5 @@ export class HandlerRuns {
 }
 
 function rejectionFor(thrown: unknown, attempts: number, detail: ErrorDetail): NackOptions {
-  return { requeue: attempts !== 1 && !isUnrecoverable(thrown), error: toErrorText(thrown, detail) };
+  return { requeue: attempts !== 1 && !(thrown instanceof UnrecoverableError), error: toErrorText(thrown, detail) };
 }
