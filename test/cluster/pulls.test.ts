@@ -57,13 +57,13 @@ t.test('at a slave, each pull without a wait gets a message while the queue has 
 });
 
 t.test('a pull with another selector gets no message of the first one', async (t) => {
-  const client = await connectToHost(slave, 'ann', 'shop', { 'on-refusal': 'continue' });
-  for (const body of ['1', '2', '3']) await client.send('/queue/customers', body, { customer: 'ann' });
+  const client = await connectToHost(slave, 'ann', 'shop');
+  for (const body of ['1', '2', '3', '4']) await client.send('/queue/customers', body, { customer: 'ann' });
   const own = { selector: "customer = 'ann'" };
   t.equal(await pull(client, '/queue/customers', own), '1');
+  t.same([await pull(client, '/queue/customers', own), await pull(client, '/queue/customers')], ['2', '3']);
   const other = { ...manual, 'lockstep-pull': 0, selector: "customer = 'bob'" };
   t.match(await client.subscribe('/queue/customers', other), 'pulls with another selector');
-  t.same([await pull(client, '/queue/customers', own), await pull(client, '/queue/customers')], ['2', '3']);
 });
 
 t.test('the queues of a pattern or a list take turns, also if one has another consumer', async (t) => {

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 
 import { connect, UnrecoverableError } from '@lockstep/client';
-import type { FailedJob, JobQueue, StompClient } from '@lockstep/client';
+import type { FailedJob, JobQueue, QueueOptions, StandardSchema, StompClient } from '@lockstep/client';
 import t from 'tap';
 import type { Test } from 'tap';
 import * as v from 'valibot';
@@ -54,7 +54,12 @@ async function failAll(queue: JobQueue, ...values: readonly unknown[]): Promise<
   return await awaitFailed(queue, values.length);
 }
 
-const libraries = {
+type MailSchemas = QueueOptions<
+  StandardSchema<{ to: string; at: string }, { to: string; at: Date }>,
+  StandardSchema<string, number>
+>;
+
+const libraries: Readonly<Record<string, MailSchemas>> = {
   zod: {
     schema: z.object({ to: z.email(), at: z.iso.datetime().transform((text) => new Date(text)) }),
     result: z.string().transform((text) => text.length),
@@ -185,9 +190,11 @@ t.test('in a shared dead letter queue, the letters of other queues and hosts sta
   await failAll(elsewhere, 'elsewhere');
   await ann.send('/queue/ActiveMQ.DLQ', 'no dead letter', { headers: { 'original-destination': own.destination } });
   t.match(await failAll(own, 'own'), [{ data: 'own' }]);
-  const raw = await connectToHost(slave, 'ann', 'shop', { 'on-refusal': 'continue' });
-  const request = (body: object): Promise<string> =>
-    raw.send('/session/dead-letters', JSON.stringify({ queue: own.destination, ...body }));
+  const request = async (body: object): Promise<string> =>
+    (await connectToHost(slave, 'ann', 'shop')).send(
+      '/session/dead-letters',
+      JSON.stringify({ queue: own.destination, ...body }),
+    );
   for (const action of ['retry', 'remove']) t.equal(await request({ action, id: foreign!.id }), 'RECEIPT');
   for (const body of [{ action: 'remove' }, { action: 'retry', ID: '1' }, { action: 'retry', id: 'x' }])
     t.match(await request(body), 'the body is not a request');
@@ -203,7 +210,7 @@ t.test('a retry leaves what does not fit, and a pull passes a commit that waits 
   const small = client.queue('small');
   const [, second] = await failAll(small, 1, 2, 3);
   t.same(await small.retryFailed(), { retried: 1, stayed: 2 });
-  await t.rejects(second!.retry(), { errorCode: 'queue-full', isTemporary: true });
+  await t.rejects(second!.retry(), { code: 'refused', errorCode: 'queue-full', isTemporary: true });
   t.equal((await Array.fromAsync(small.failed())).length, 2);
 
   await client.send('/queue/source', 'x');

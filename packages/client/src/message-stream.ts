@@ -176,7 +176,9 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     const prefetch = this.isAutomatic || this.isReader ? null : this.#events.findPrefetch();
     for (const backlog of prefetch === null ? [] : [...this.#groups.values(), this.#messages]) {
       const unread = backlog.takeAll();
-      const dropped = findVoidDeliveries(unread, prefetch!);
+      // A plain topic has no timeout. And a message that the client offers again may have been kept outside the window.
+      const timed = unread.filter((message) => !this.isUnstored(message) && !message.isRepetition);
+      const dropped = findVoidDeliveries(timed, prefetch!);
       for (const message of unread) if (!dropped.has(message)) backlog.push(message);
       for (const message of dropped) {
         this.#bufferedBytes -= message.size;

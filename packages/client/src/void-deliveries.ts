@@ -17,9 +17,7 @@ export function findVoidDeliveries(unread: readonly IncomingMessage[], prefetch:
   const found = new Set<IncomingMessage>();
   const laterOf = new Map<string, { count: number; bytes: number }>();
   for (const message of [...unread].reverse()) {
-    // A message that the client offers again may have been kept outside the window.
-    if (message.isRepetition) continue;
-    // The messages of several topics wait in one queue.
+    // The messages of a durable subscription's topics wait in one queue.
     const queue = isTopicAddress(message.destination) ? '' : message.destination;
     const later = laterOf.get(queue) ?? { count: 0, bytes: 0 };
     laterOf.set(queue, later);

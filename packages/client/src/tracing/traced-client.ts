@@ -86,7 +86,11 @@ function traceHandler<Message extends ReceivedMessage>(
  * Runs `onError` in the trace of the job. A handler that exceeds `timeoutMs` may never return, so the worker's report
  * also ends its span.
  */
-function traceErrors<Data>(call: 'work' | 'respond', options: WorkOptions<Data>, spans: MessageSpans): WorkOptions<Data> {
+function traceErrors<Data>(
+  call: 'work' | 'respond',
+  options: WorkOptions<Data>,
+  spans: MessageSpans,
+): WorkOptions<Data> {
   checkOptions(call, options);
   return {
     ...options,
