@@ -17,8 +17,8 @@ const internalNames = `
   markCommitted markRefused markRevoked markSettled maxReconnectDelayMs monotonicMs needsReturn nextOffset noteChange
   noteFailure noteReceived noteSent noteTaken noteUnconfirmed notify offerAgain onFailedAttempt onReceipt onSilent
   openFirst ordinal pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection rejectionHeaders
-  renew renewedHeaders report reportFailure retry runDueTimers runOf sender sendHeartBeat sending sendMs setReading
-  setTimer settle source stopAll stopListening subscribesToReplies suspend takeAll takeMessages topicRetries transport
+  renew renewedHeaders report reportFailure runDueTimers runOf sender sendHeartBeat sending sendMs setReading setTimer
+  settle source stopAll stopListening subscribesToReplies suspend takeAll takeMessages topicRetries transport
   transportHandlers unreachableDelayMs waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
 `
   .trim()

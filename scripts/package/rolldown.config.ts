@@ -91,9 +91,9 @@ const checkedOptions: Plugin = {
   },
 };
 
-/** As in `@types/node`. Without it, the types would need a `lib` that has this symbol. */
-const asyncDispose =
-  'declare global {\n  interface SymbolConstructor {\n    readonly asyncDispose: unique symbol;\n  }\n}\n';
+/** As in `@types/node`. Without it, the types would need a `lib` that has these symbols. */
+const disposeSymbols =
+  'declare global {\n  interface SymbolConstructor {\n    readonly dispose: unique symbol;\n    readonly asyncDispose: unique symbol;\n  }\n}\n';
 
 const declarationsOnly: Plugin = {
   name: 'declarations-only',
@@ -104,7 +104,7 @@ const declarationsOnly: Plugin = {
         continue;
       }
       const name = fileName.slice(0, -'.d.ts'.length);
-      this.emitFile({ type: 'asset', fileName: `${name}.d.cts`, source: `${file.code}\n${asyncDispose}` });
+      this.emitFile({ type: 'asset', fileName: `${name}.d.cts`, source: `${file.code}\n${disposeSymbols}` });
       file.code = `export * from './${name}.cjs';\n`;
     }
   },

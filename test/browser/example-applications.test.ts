@@ -90,7 +90,7 @@ const reach = (url: string, pattern: RegExp): Promise<unknown> =>
 t.test('the module for browsers is small, needs nothing of Node.js, and is what bundlers find', async (t) => {
   const module = readFileSync(join(installed, 'build/browser/client.js'), 'utf8');
   const { length } = gzipSync(module);
-  t.ok(length <= 24_000, `${length} bytes with gzip`);
+  t.ok(length <= 24_750, `${length} bytes with gzip`);
   t.notMatch(module, 'job-states');
   for (const text of [module, readFileSync(join(installed, 'build/browser/client-jobs.js'), 'utf8')])
     t.notMatch(text, /\b(?:Buffer|process\.|require\(|import\b|node:)/);

@@ -10,6 +10,9 @@ import { connect } from '@lockstep/client';
 import { clientPrograms } from '../harness/manual.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
+// The suite's runner limits the time of this file.
+t.setTimeout(0);
+
 const cluster = await ProcessCluster.start();
 t.teardown(async () => cluster.stop(!t.passing()));
 
