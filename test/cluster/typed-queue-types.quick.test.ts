@@ -12,7 +12,7 @@ function expectType<Expected>() {
   return <Actual>(_value: Actual, ..._proof: Same<Actual, Expected> extends true ? [] : [never]): void => {};
 }
 
-async function useZod(client: StompClient): Promise<void> {
+export async function useZod(client: StompClient): Promise<void> {
   const schema = z.object({ to: z.string(), copies: z.number().default(1) });
   const mail = client.queue('mail', { schema, result: z.iso.datetime().transform((text) => new Date(text)) });
   const job = await mail.submit({ to: 'ann' });
@@ -44,7 +44,7 @@ async function useZod(client: StompClient): Promise<void> {
   await mail.work(({ data }) => String(data.from));
 }
 
-async function useValibot(client: StompClient): Promise<void> {
+export async function useValibot(client: StompClient): Promise<void> {
   const sizes = client.queue('sizes', { schema: v.pipe(v.string(), v.transform(Number)) });
   await sizes.work(({ data }) => expectType<number>()(data));
   expectType<unknown>()(await (await sizes.submit('1')).result());
@@ -52,7 +52,7 @@ async function useValibot(client: StompClient): Promise<void> {
   await sizes.send(1);
 }
 
-async function useParameters(client: StompClient): Promise<void> {
+export async function useParameters(client: StompClient): Promise<void> {
   const reports = client.queue<{ months: number }, { pages: number }>('reports');
   await reports.work(({ data }) => ({ pages: data.months }));
   expectType<{ pages: number }>()(await (await reports.submit({ months: 1 })).result());
@@ -63,7 +63,11 @@ async function useParameters(client: StompClient): Promise<void> {
   client.queue('reports', { schema: { months: 1 } });
 }
 
-async function useOptions(client: StompClient, { LOGIN }: NodeJS.ProcessEnv, signal?: AbortSignal): Promise<void> {
+export async function useOptions(
+  client: StompClient,
+  { LOGIN }: NodeJS.ProcessEnv,
+  signal?: AbortSignal,
+): Promise<void> {
   await connect('tcp://broker', { login: LOGIN, passcode: LOGIN, tls: { ca: LOGIN }, signal });
   await client.send('/queue/a', '', { key: LOGIN, signal });
   await client.job('/queue/a', '').result({ signal });
@@ -78,8 +82,6 @@ function pagesOf(status: JobStatus<{ pages: number }>): number | string | undefi
 }
 
 t.test('the state of a job tells the compiler what its status has', async (t) => {
-  // Only the compiler reads these functions.
-  void [useZod, useValibot, useParameters, useOptions];
   t.equal(pagesOf({ state: 'done', attempt: 1, result: { pages: 2 } }), 2);
   t.equal(pagesOf({ state: 'failed', attempt: 1, error: { message: 'broken' } }), 'broken');
 });

@@ -49,9 +49,10 @@ function awaitFailed(queue: Pick<JobQueue, 'failed'>, count: number): Promise<Fa
 
 /** Makes a dead letter of each value, one after the other. */
 async function failAll(queue: JobQueue, ...values: readonly unknown[]): Promise<FailedJob[]> {
-  await using _worker = await queue.work(() => Promise.reject(new UnrecoverableError('given up')));
+  const worker = await queue.work(() => Promise.reject(new UnrecoverableError('given up')));
   for (const value of values) await (await queue.submit(value)).result().catch(() => {});
-  return await awaitFailed(queue, values.length);
+  await worker.stop();
+  return awaitFailed(queue, values.length);
 }
 
 type MailSchemas = QueueOptions<
@@ -127,7 +128,12 @@ t.test('a handler can postpone a job that has a result schema, and logs show the
   const job = await words.submit('10115');
   t.equal(await job.result(), 5);
   t.match(logged[0], "data: '10115'");
-  t.match(JSON.parse(logged[1]!), { handleId: job.id, attempt: 1, data: '10115' });
+  t.match(JSON.parse(logged[1]!), {
+    handleId: job.id,
+    attempt: 1,
+    data: '10115',
+    headers: { 'content-type': 'application/json' },
+  });
 });
 
 t.test('each run of a schedule is a job with its data', async (t) => {

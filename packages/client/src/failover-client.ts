@@ -21,7 +21,7 @@ import { sendAll } from './send-all.ts';
 import { TokenRenewal, withTokenCheck } from './token-renewal.ts';
 import { PendingTransaction, staleMessageError } from './transaction.ts';
 import type { CloseOptions, ConnectOptions } from './api/connecting.ts';
-import type { JobCalls } from './api/jobs.ts';
+import type { JobCalls, QueueCounts } from './api/jobs.ts';
 import type {
   ClientSubscription,
   PullOptions,
@@ -30,7 +30,7 @@ import type {
   SubscribeOptions,
 } from './api/receiving.ts';
 import type { MessageContent, RequestOptions, SendAllOptions, SendOptions } from './api/sending.ts';
-import type { ClientTransaction, QueueCounts, StompClient } from './api/stomp-client.ts';
+import type { ClientTransaction, StompClient } from './api/stomp-client.ts';
 import type { ClientWorker, Job, MessageHandler, RespondOptions, WorkOptions } from './api/workers.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -54,7 +54,7 @@ const REPLY_SOURCE = { id: REPLIES, isReader: false };
  * A STOMP client that reconnects: see `StompClient`. This class has the code that every web page loads, and `JobClient`
  * adds the calls for jobs and schedules.
  */
-export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls>, MessageSettler {
+export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls | 'queue'>, MessageSettler {
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
   readonly #options: ConnectOptions;

@@ -13,6 +13,7 @@ export type { ClientTlsOptions, CloseOptions, ConnectOptions } from './api/conne
 export type {
   JobHandle,
   JobStatus,
+  QueueCounts,
   QueueScheduleOptions,
   ScheduleOptions,
   StoredError,
@@ -46,5 +47,5 @@ export type {
   SendAllOptions,
   SendOptions,
 } from './api/sending.ts';
-export type { ClientTransaction, QueueCounts, StompClient } from './api/stomp-client.ts';
+export type { ClientTransaction, StompClient } from './api/stomp-client.ts';
 export type { ClientWorker, Job, MessageHandler, RespondOptions, WorkOptions } from './api/workers.ts';

@@ -11,6 +11,15 @@ export const NO_HEADERS: HeaderList = [];
 export const JSON_TYPE: HeaderList[number] = ['content-type', 'application/json'];
 const PERSISTENT = ['persistent', 'true'] as const;
 
+/** A body that is JSON already. */
+export class JsonText {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
 /** The SEND for a call of `send`. `ownId` is its duplicate id, unless the options name one. @throws StompClientError */
 export function messageFrame(
   destination: string,
@@ -39,7 +48,7 @@ export function messageFrame(
 export function frameWithBody(own: HeaderList[number][], body: unknown, given: HeaderList): OutgoingFrame {
   let content = body;
   if (!isContent(content)) {
-    content = toJson(content);
+    content = content instanceof JsonText ? content.text : toJson(content);
     if (!hasHeader(given, 'content-type')) own.push(JSON_TYPE);
   }
   const isText = typeof content === 'string';

@@ -1,7 +1,8 @@
 import { checkDestination, checkKnownOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
+import type { QueueCounts } from './api/jobs.ts';
 import type { RequestOptions } from './api/sending.ts';
-import type { QueueCounts, StompClient } from './api/stomp-client.ts';
+import type { StompClient } from './api/stomp-client.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 
 // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`

@@ -61,6 +61,10 @@ export class PendingTransaction implements ClientTransaction {
     this.abort();
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.abort();
+  }
+
   #openSteps(): TransactionStep[] {
     if (this.#steps === null) throw new StompClientError('misuse', 'the transaction has ended');
     return this.#steps;

@@ -1,5 +1,4 @@
-// Jobs with a handle, and schedules.
-import type { JobQueue, QueueOptions, SchemaInput, SchemaOutput, StandardSchema } from './queues.ts';
+// Jobs with a handle, schedules and counts.
 import type { HeaderValues, KeyOptions, MessageContent, SendOptions } from './sending.ts';
 
 export type SubmitOptions = Pick<SendOptions, 'headers' | 'delayMs' | 'signal' | keyof KeyOptions>;
@@ -90,24 +89,23 @@ export type QueueScheduleOptions = KeyOptions & {
       }
   );
 
+export interface QueueCounts {
+  /** Messages that no consumer has, including delayed ones. */
+  readonly waiting: number;
+  /** The part of `waiting` that is not due yet, including jobs that wait for a retry. */
+  readonly delayed: number;
+  /** Messages that consumers have and have not acknowledged, including those in their prefetch. */
+  readonly running: number;
+  readonly consumers: number;
+  /** All messages that have entered the queue, and those that have left it for any reason. */
+  readonly entered: number;
+  readonly left: number;
+  /** The part of `left` that consumers or linked brokers have taken. */
+  readonly done: number;
+}
+
 /** The calls that need Lockstep. For these, a page imports `connect` from `lockstep/client/jobs`. */
 export interface JobCalls {
-  /**
-   * Returns one object for a queue of jobs, whose types follow from its schemas. `name` is `mail` or `/queue/mail`.
-   *
-   * @example
-   * ```ts
-   * const reports = client.queue<{ months: number }, { pages: number }>('reports');
-   * await reports.work(({ data }) => ({ pages: 2 * data.months }));
-   * const { pages } = await (await reports.submit({ months: 6 })).result();
-   * ```
-   */
-  queue<Schema extends StandardSchema = StandardSchema, Result extends StandardSchema = StandardSchema>(
-    name: string,
-    options: QueueOptions<Schema, Result>,
-  ): JobQueue<SchemaOutput<Schema>, SchemaOutput<Result>, SchemaInput<Schema>, SchemaInput<Result>>;
-  /** Without schemas, nothing checks the types at run time. */
-  queue<Data = unknown, Result = unknown>(name: string): JobQueue<Data, Result>;
   /**
    * Adds a job to a queue, like `send`, and resolves to its handle. If the queue keeps an earlier job with the same
    * `key`, the call resolves to the handle of that earlier job.

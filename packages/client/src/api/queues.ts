@@ -1,8 +1,7 @@
 // A queue of jobs with types.
-import type { JobHandle, QueueScheduleOptions, StoredError, SubmitOptions } from './jobs.ts';
+import type { JobHandle, QueueCounts, QueueScheduleOptions, StoredError, SubmitOptions } from './jobs.ts';
 import type { NackOptions } from './receiving.ts';
 import type { RequestOptions, SendOptions } from './sending.ts';
-import type { QueueCounts } from './stomp-client.ts';
 import type { ClientWorker, Job, WorkOptions } from './workers.ts';
 
 /** One thing that a schema finds wrong with a value. */
@@ -106,4 +105,24 @@ export interface JobQueue<Data = unknown, Result = unknown, Input = Data, Return
   failed(options?: Pick<SendOptions, 'signal'>): AsyncGenerator<FailedJob, void>;
   /** Returns all dead letters of this queue to it, as far as it has room. `signal` ends only the wait. */
   retryFailed(options?: Pick<SendOptions, 'signal'>): Promise<RetryCounts>;
+}
+
+/** For this call, a page imports `connect` from `lockstep/client/jobs`. */
+export interface QueueCalls {
+  /**
+   * Returns one object for a queue of jobs, whose types follow from its schemas. `name` is `mail` or `/queue/mail`.
+   *
+   * @example
+   * ```ts
+   * const reports = client.queue<{ months: number }, { pages: number }>('reports');
+   * await reports.work(({ data }) => ({ pages: 2 * data.months }));
+   * const { pages } = await (await reports.submit({ months: 6 })).result();
+   * ```
+   */
+  queue<Schema extends StandardSchema = StandardSchema, Result extends StandardSchema = StandardSchema>(
+    name: string,
+    options: QueueOptions<Schema, Result>,
+  ): JobQueue<SchemaOutput<Schema>, SchemaOutput<Result>, SchemaInput<Schema>, SchemaInput<Result>>;
+  /** Without schemas, nothing checks the types at run time. */
+  queue<Data = unknown, Result = unknown>(name: string): JobQueue<Data, Result>;
 }

@@ -1,6 +1,7 @@
 // The calls of a client. The other files of this folder have their options and results.
 import type { CloseOptions } from './connecting.ts';
-import type { JobCalls } from './jobs.ts';
+import type { JobCalls, QueueCounts } from './jobs.ts';
+import type { QueueCalls } from './queues.ts';
 import type {
   ClientSubscription,
   NackOptions,
@@ -39,30 +40,17 @@ export interface ClientTransaction {
   commit(): Promise<void>;
   /** Discards the transaction. Its messages stay unacknowledged. */
   abort(): void;
-  /** Calls `abort`, for `using` and `await using`. That has no effect after `commit`. */
+  /** Calls `abort`, for `using`. That has no effect after `commit`. */
   [Symbol.dispose](): void;
-}
-
-export interface QueueCounts {
-  /** Messages that no consumer has, including delayed ones. */
-  readonly waiting: number;
-  /** The part of `waiting` that is not due yet, including jobs that wait for a retry. */
-  readonly delayed: number;
-  /** Messages that consumers have and have not acknowledged, including those in their prefetch. */
-  readonly running: number;
-  readonly consumers: number;
-  /** All messages that have entered the queue, and those that have left it for any reason. */
-  readonly entered: number;
-  readonly left: number;
-  /** The part of `left` that consumers or linked brokers have taken. */
-  readonly done: number;
+  /** The same, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
  * A connection to a STOMP broker that survives fail-over: the client reconnects, renews its subscriptions, and repeats
  * requests without a receipt. All methods reject with {@link StompClientError}.
  */
-export interface StompClient extends JobCalls {
+export interface StompClient extends JobCalls, QueueCalls {
   /** Whether there is a connection at the moment. Requests wait for the next one. */
   readonly isConnected: boolean;
   /** Sends a message with a key. `kept`: the queue has a message with that key, and has not stored this one. */

@@ -1,14 +1,14 @@
 import { checkKnownOptions, checkOptions, describeValue } from '../check-arguments.ts';
 import { StompClientError } from '../connection/client-error.ts';
-import { hasHeader, JSON_TYPE, toHeaderList, toJson } from '../outgoing-message.ts';
+import { JsonText, toJson } from '../outgoing-message.ts';
 import { CheckedHandle } from './checked-handle.ts';
 import { checkedHandler } from './checked-handler.ts';
 import { FailedJobs } from './failed-jobs.ts';
 import { checkSchema, withOutput } from './schemas.ts';
-import type { JobHandle, QueueScheduleOptions, SubmitOptions } from '../api/jobs.ts';
+import type { JobHandle, QueueCounts, QueueScheduleOptions, SubmitOptions } from '../api/jobs.ts';
 import type { FailedJob, JobQueue, QueueJob, QueueOptions, RetryCounts } from '../api/queues.ts';
 import type { RequestOptions, SendOptions } from '../api/sending.ts';
-import type { QueueCounts, StompClient } from '../api/stomp-client.ts';
+import type { StompClient } from '../api/stomp-client.ts';
 import type { ClientWorker, WorkOptions } from '../api/workers.ts';
 import type { RequestingClient } from './failed-jobs.ts';
 import type { SchemaRefusal } from './schemas.ts';
@@ -16,7 +16,6 @@ import type { SchemaRefusal } from './schemas.ts';
 // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
 const PREFIX = '/queue/';
 const ONE_NAME = /^(?!\/|.*::)[^,*>]+$/;
-const JSON_HEADERS = [JSON_TYPE];
 
 const refuseData: SchemaRefusal = (problem, issues) =>
   new StompClientError('invalid-data', `the JSON of the data does not match the schema: ${problem}`, issues);
@@ -44,14 +43,12 @@ export class TypedQueue implements JobQueue {
 
   send(data: unknown, options: SendOptions & { readonly key: string }): Promise<'stored' | 'kept'>;
   send(data: unknown, options?: SendOptions): Promise<void>;
-  send(data: unknown, options: SendOptions = {}): Promise<unknown> {
-    return this.#withBody(data, (body) => this.#calls.send(this.destination, body, withJsonType(options)));
+  send(data: unknown, options?: SendOptions): Promise<unknown> {
+    return this.#withBody(data, (body) => this.#calls.send(this.destination, body, options));
   }
 
-  submit(data: unknown, options: SubmitOptions = {}): Promise<JobHandle> {
-    const submitting = this.#withBody(data, (body) =>
-      this.#calls.submit(this.destination, body, withJsonType(options)),
-    );
+  submit(data: unknown, options?: SubmitOptions): Promise<JobHandle> {
+    const submitting = this.#withBody(data, (body) => this.#calls.submit(this.destination, body, options));
     return submitting.then((handle) => this.#checked(handle));
   }
 
@@ -72,7 +69,7 @@ export class TypedQueue implements JobQueue {
 
   schedule(name: string, data: unknown, options: QueueScheduleOptions): Promise<void> {
     const { destination } = this;
-    return this.#withBody(data, (body) => this.#calls.schedule(name, { ...withJsonType(options), destination, body }));
+    return this.#withBody(data, (body) => this.#calls.schedule(name, { ...options, destination, body }));
   }
 
   unschedule(name: string, options: Pick<SendOptions, 'signal'> = {}): Promise<void> {
@@ -88,12 +85,14 @@ export class TypedQueue implements JobQueue {
   }
 
   /** Calls `send` with the JSON of the data, if the worker's schema will accept that JSON. */
-  #withBody<T>(data: unknown, send: (body: string) => Promise<T>): Promise<T> {
+  #withBody<T>(data: unknown, send: (body: JsonText) => Promise<T>): Promise<T> {
     const { schema } = this.#schemas;
     // Not `async`, which would cost each job two more promises.
     try {
-      const body = toJsonBody(data);
-      return schema === undefined ? send(body) : withOutput(schema, JSON.parse(body), refuseData, () => send(body));
+      const body = new JsonText(toJsonBody(data));
+      return schema === undefined
+        ? send(body)
+        : withOutput(schema, JSON.parse(body.text), refuseData, () => send(body));
     } catch (error) {
       return Promise.reject(error as Error);
     }
@@ -110,12 +109,4 @@ function toJsonBody(data: unknown): string {
   if (typeof data === 'object' && data !== null) return toJson(data);
   if (data === null || ['string', 'number', 'boolean'].includes(typeof data)) return JSON.stringify(data);
   throw new StompClientError('misuse', `the data of a job must be a value of JSON, not ${describeValue(data)}`);
-}
-
-function withJsonType<Options extends Pick<SendOptions, 'headers'>>(options: Options): Options {
-  // The client itself reports options that are not an object.
-  if (typeof options !== 'object' || options === null) return options;
-  if (options.headers === undefined) return { ...options, headers: JSON_HEADERS };
-  const given = toHeaderList(options.headers);
-  return { ...options, headers: hasHeader(given, 'content-type') ? given : [JSON_TYPE, ...given] };
 }

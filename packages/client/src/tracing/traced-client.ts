@@ -139,5 +139,6 @@ function traceTransaction(transaction: ClientTransaction, spans: MessageSpans): 
     commit: () => spans.commit(parts, () => transaction.commit()),
     abort: () => transaction.abort(),
     [Symbol.dispose]: () => transaction.abort(),
+    [Symbol.asyncDispose]: async () => transaction.abort(),
   };
 }
