@@ -51,7 +51,7 @@ const unused: Readonly<Record<string, string>> = {
     'message-id subscription action delay requeue drain lockstep-last-seen AMQ_SCHEDULER_ACTION scheduledJobId ACTION_START_TIME ACTION_END_TIME lockstep-unschedule lockstep-strict',
   'the account counts it, and dead letters go without it before it fills the heap': 'error',
   'it is a field of a subscription':
-    'consumer-window-size activemq.priority activemq.exclusive activemq.noLocal activemq.maximumPendingMessageLimit max-deliveries redelivery-delay redelivery-backoff lockstep-worker lockstep-pull transformation x-stream-origin',
+    'consumer-window-size activemq.priority activemq.exclusive activemq.noLocal activemq.maximumPendingMessageLimit max-deliveries redelivery-delay redelivery-backoff lockstep-worker lockstep-auto-ack lockstep-pull transformation x-stream-origin',
   'it is refused, compared with the policy, or without effect':
     '_AMQ_ResourceName x-message-ttl x-max-length x-overflow x-dead-letter-exchange x-dead-letter-routing-key x-delivery-limit x-stream-max-segment-size-bytes x-stream-filter-size-bytes x-max-priority x-queue-mode x-queue-version x-queue-master-locator x-queue-leader-locator x-initial-cluster-size x-quorum-initial-group-size x-dead-letter-strategy',
   'it decides what happens at an event, and keeps nothing':

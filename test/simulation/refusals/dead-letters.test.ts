@@ -85,7 +85,7 @@ t.test('a dead letter keeps the error of its last NACK', async (t) => {
   await nack(0, { action: 'dead-letter', error: `a:\n\u{7}${'ä'.repeat(500)}` });
   await nack(1, { delay: '100', error: 'first' });
   await nack(2, { delay: '60000', error: 'second' });
-  const long = `a: \\u{7}${'ä'.repeat(124)}`;
+  const long = `a: \\u{7}${'ä'.repeat(475)}`;
   const expected = [
     { reason: 'rejected', error: long, originalDestination: requests },
     { reason: 'max-deliveries', error: 'second', originalDestination: requests },
