@@ -21,7 +21,7 @@ import { sendAll } from './send-all.ts';
 import { TokenRenewal, withTokenCheck } from './token-renewal.ts';
 import { PendingTransaction, staleMessageError } from './transaction.ts';
 import type { CloseOptions, ConnectOptions } from './api/connecting.ts';
-import type { JobCalls } from './api/jobs.ts';
+import type { JobCalls, QueueCounts } from './api/jobs.ts';
 import type {
   ClientSubscription,
   PullOptions,
@@ -30,7 +30,7 @@ import type {
   SubscribeOptions,
 } from './api/receiving.ts';
 import type { MessageContent, RequestOptions, SendAllOptions, SendOptions } from './api/sending.ts';
-import type { ClientTransaction, QueueCounts, StompClient } from './api/stomp-client.ts';
+import type { ClientTransaction, StompClient } from './api/stomp-client.ts';
 import type { ClientWorker, Job, MessageHandler, RespondOptions, WorkOptions } from './api/workers.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -54,7 +54,7 @@ const REPLY_SOURCE = { id: REPLIES, isReader: false };
  * A STOMP client that reconnects: see `StompClient`. This class has the code that every web page loads, and `JobClient`
  * adds the calls for jobs and schedules.
  */
-export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls>, MessageSettler {
+export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls | 'queue'>, MessageSettler {
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
   readonly #options: ConnectOptions;
@@ -113,6 +113,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     this.#connector = new BrokerConnector(parsed, {
       connection: { ...toConnectionOptions(options, runtime), ...(this.#getToken && { passcode: this.#getToken }) },
       randomBelow: (bound) => runtime.randomBelow(bound),
+      unreachableDelayMs: runtime.unreachableDelayMs,
       onFailedAttempt: (error) => this.#notify(() => options.onDisconnected?.(error)),
     });
   }
@@ -298,15 +299,17 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     );
   }
 
+  async reject(message: IncomingMessage, headers: HeaderList): Promise<boolean> {
+    const frame = this.#settleFrame(message, 'NACK', headers);
+    if (frame === null) return false;
+    return this.enqueue({ frames: [frame], isRepeatable: false }).then(
+      () => true,
+      (error: StompClientError) => (error.code === 'refused' ? Promise.reject(error) : false),
+    );
+  }
+
   async #rejectInTopic(message: IncomingMessage, headers: HeaderList, stream: MessageStream): Promise<boolean> {
-    const send = async (given: HeaderList): Promise<boolean> => {
-      const frame = this.#settleFrame(message, 'NACK', given);
-      if (frame === null) return false;
-      return this.enqueue({ frames: [frame], isRepeatable: false }).then(
-        () => true,
-        (error: StompClientError) => (error.code === 'refused' ? Promise.reject(error) : false),
-      );
-    };
+    const send = (given: HeaderList): Promise<boolean> => this.reject(message, given);
     try {
       // `onError` may stop the worker, which must find the message marked as rejected.
       await Promise.resolve();
