@@ -457,6 +457,42 @@ await t.test('after a fail-over, Atomikos ignores that `end` throws, and its com
   await receiver.session.client.close();
 });
 
+await t.test(
+  'a part that the client has rolled back without the broker leaves its messages to the next branch',
+  async (t) => {
+    const join = await Join.start(t);
+    const line = await OpenWireLine.open([openWireUriOf(master)]);
+    t.teardown(async () => line.close());
+    const lost = await XaSession.open(await connect(line.uris[0]!, { isXa: true }));
+    await join.receive(`${join.name} 1`);
+    await lost.within(`${join.name} 1`, async () => {}, 'join');
+    line.cut();
+    await until('the connection to fail', () => lost.session.client.heard.length > 0);
+    t.equal(await lost.commitInOnePhase(`${join.name} 1`), 'XAER_RMFAIL');
+    await join.work();
+    t.strictSame([await join.sender.commitInOnePhase(join.name), await join.results()], ['XA_OK', whole]);
+    t.equal(await join.sender.commitInOnePhase(`${join.name} 1`), 'XA_RB');
+  },
+);
+
+await t.test('after a fail-over, Atomikos can go on sending beside a consumer that it does not use', async (t) => {
+  const join = await Join.start(t, true);
+  const { receiver, name } = join;
+  receiver.format = atomikosFormat;
+  await join.untilBuffered();
+  await Promise.all([receiver.recover(), join.line.holdAt('RECOVER').then(() => join.line.cut())]);
+  await join.untilBuffered();
+  let attempts = 0;
+  await until('a branch to commit', async () => {
+    const branch = `${name} ${attempts++}`;
+    await receiver.within(branch, async (session) => session.send(`${name}.out`, 'request'));
+    return (await receiver.commitInOnePhase(branch)) === 'XA_OK';
+  });
+  t.strictSame(await join.results(), { orders: 2, sent: ['request'] });
+  t.match(receiver.session.client.heard, [{ message: /Create it again/ }]);
+  await receiver.session.client.close();
+});
+
 await t.test("only a group in `xaRecovery` sees and finishes another user's branch", async (t) => {
   const [shop, stranger] = [await openXa(slave), await openXa(slave, { login: ['stranger', 'test'] })];
   const recovery = await openXa(otherSlave, { login: ['adapter', 'test'] });

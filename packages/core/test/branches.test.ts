@@ -1,7 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
-import { Broker, branchesPerOwnerMax } from '../src/index.ts';
+import { Broker, branchesPerOwnerMax, Replica } from '../src/index.ts';
 import type { BranchAction, BranchOrder, BranchStatus, Effect, OperatorAction } from '../src/index.ts';
 import { checkAccounts } from '../src/state/queues/present-messages.ts';
 import {
@@ -10,6 +10,7 @@ import {
   end,
   everywhere,
   newMessage,
+  noRecords,
   RecordSet,
   replies,
   send,
@@ -376,4 +377,41 @@ t.test('prepared topic messages count in the limits of the queues that collect t
   for (const xid of xids) bench.do(prepare('r', [`${topic} ${xid}`], [], xid));
   for (const xid of xids) bench.do(order('r', 'commit', xid));
   t.same(deliveries(bench.do(withOptions(subscribe('d', 2, topic), { durableName: 'd' }))), ['d/2 1', 'd/2 2']);
+});
+
+t.test('a session that has lost its part of a prepared branch returns the messages of the others', async (t) => {
+  const { bench } = joining();
+  bench.do(preparePart('j', [`${invoices} two`]));
+  bench.do(order('j', 'leave'));
+  t.same(deliveries(bench.do(subscribe('o', 1, orders), unsubscribe('r', 1), order('j', 'rollBack'))), [
+    'o/1 order again #2',
+  ]);
+});
+
+t.test('in a damaged log, a part whose enlistment is lost takes effect, or is reported', async (t) => {
+  for (const [action, others, expected] of [
+    ['commitAlone', [], [1, false]],
+    ['preparePart', [], [1, false]],
+    ['preparePart', ['j'], [0, true]],
+  ] as const) {
+    const bench = new Bench({ checksInvariants: true });
+    bench.do(...independent('r', 'j'), order('r', 'enlist'));
+    const lost = (bench.log.next - 1) as LogPosition;
+    bench.do(...others.map((other) => order(other, 'enlist')));
+    bench.do({
+      ...order('r', action),
+      sends: [{ destination: invoices, message: newMessage('one') }],
+    } as UnsentRequest);
+    bench.do(order('r', 'commit'));
+    const repaired = new Replica();
+    let isReported = false;
+    for (const { position, bytes } of bench.log.commands) {
+      if (position === lost) repaired.abandonParts(lost);
+      else {
+        isReported ||= repaired.lacksParts(bytes, position > lost);
+        repaired.apply(position as LogPosition, bytes, noRecords);
+      }
+    }
+    t.same([repaired.state.queues.get(invoices)?.list.length ?? 0, isReported], expected, action);
+  }
 });

@@ -15,6 +15,7 @@ const options = encodePrimitiveMap(
   ] as const),
 );
 const greeting = { kind: 'WireFormatInfo', magic: wireMagic, version: 10, options } as const;
+const expiresAtMs = 2 ** 45;
 const senderId = 'ID:shop-51234-639-1:0:2:3:7';
 
 async function connect(): Promise<TranslationBench> {
@@ -28,7 +29,7 @@ function shown({ producerId, producerSequence }: Draft<'MessageId'>): string {
 
 function redeliver(bench: TranslationBench): Structure<'Message'> {
   const headers = { 'message-id': '5', subscription: '1', destination: '/queue/orders', redelivered: 'true' };
-  bench.session('MESSAGE', { ...headers, 'jms-id': senderId });
+  bench.session('MESSAGE', { ...headers, 'jms-id': senderId, expires: String(expiresAtMs) });
   return (bench.commands()[0] as Structure<'MessageDispatch'>).message!;
 }
 
@@ -54,9 +55,9 @@ t.test('a message that the client takes for a duplicate comes again with the sam
   t.equal(standIn.expiration, 1, 'the client does not show the stand-in');
   t.ok(standIn.messageId!.producerSequence > 7 + 2 * 2048, 'and forgets the numbers far below it');
   bench.client(ack('expired', [standIn.messageId!]));
-  t.same(await bench.frames('message-id', 'action'), ['NACK 5 postpone']);
+  t.same(await bench.frames('message-id', 'action', 'delay'), ['NACK 5 postpone 100']);
   const original = redeliver(bench);
-  t.same([shown(original.messageId!), original.expiration], [senderId, 0]);
+  t.same([shown(original.messageId!), original.expiration], [senderId, expiresAtMs]);
 
   bench.client(reject(original));
   t.same(await bench.frames('message-id', 'action'), ['NACK 5 release']);

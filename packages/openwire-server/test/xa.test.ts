@@ -123,6 +123,21 @@ t.test('a new branch right after a reconnect is prepared, and ends the replay', 
   t.same(results(bench), ['ok']);
 });
 
+t.test('a newer branch ends the replay if it begins after the answers to all ENDs', async (t) => {
+  for (const [pauseMs, commandId, expected] of [
+    [300, 6, ['ok']],
+    [300, 4, []],
+    [100, 6, []],
+  ] as const) {
+    const bench = await TranslationBench.loggedIn(reconnected);
+    bench.client(xa('begin'), send, xa('end'));
+    await bench.pass(pauseMs);
+    bench.commands();
+    bench.client({ ...xa('begin', 2), commandId }, xa('end', 2));
+    t.same(results(bench), expected, `command ${commandId} after ${pauseMs} ms`);
+  }
+});
+
 t.test('a branch that may have lost its acknowledgement votes for rollback', async (t) => {
   const bench = await consuming(10, reconnected);
   bench.client(xa('begin'), { kind: 'KeepAliveInfo' }, xa('end'), xa('prepare'));

@@ -153,8 +153,10 @@ export class StateCommands {
       type = input.byte();
     }
     const { transactionEnd, branchEnd, importEnd, localImportEnd } = commandType;
-    if (type === branchEnd) readBranchOrder(input);
-    else if (type !== transactionEnd && type !== importEnd && type !== localImportEnd) return false;
+    if (type === branchEnd) {
+      const order = readBranchOrder(input);
+      if (this.branches.lacksEnlistment(order) && this.#state.branches.partsOf(order) !== undefined) return true;
+    } else if (type !== transactionEnd && type !== importEnd && type !== localImportEnd) return false;
     return input.number() !== parts.length;
   }
 

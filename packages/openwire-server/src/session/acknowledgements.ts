@@ -60,6 +60,8 @@ export class Acknowledgements {
       this.#noteReceived(ack, consumer, last);
     else this.#settle(ack, consumer, last);
     if (consumer === undefined) return;
+    if (last !== null && (ackType === ackTypes.redelivered || ackType === ackTypes.poison))
+      this.#transactions.usedBranches?.open.noteRepeated(last);
     consumer.isInRedeliveryDelay = ackType === ackTypes.redelivered;
     if (transactionId === null && (isDone || ackType === ackTypes.redelivered || ackType === ackTypes.poison))
       consumer.mayRollBackItself = false;

@@ -204,8 +204,9 @@ export class JmsConsumers {
     const isRedelivered = frame.header('redelivered') === 'true';
     if (isRedelivered && consumer.adopt(ackId, deliveryCount)) return;
     const sequence = ++this.#lastSequence;
-    const message = toJmsMessage(frame, sequence, this.#translation);
-    consumer.dispatch(isRedelivered ? this.#context.ids.orStandIn(messageId, message) : message, {
+    const original = toJmsMessage(frame, sequence, this.#translation);
+    const message = isRedelivered ? this.#context.ids.orStandIn(messageId, original) : original;
+    consumer.dispatch(message, {
       sequence,
       messageId,
       ackId,

@@ -11,7 +11,7 @@ import type { OpenTransaction } from '../session/open-transaction.ts';
 import type { PreparedBranches } from './prepared-branches.ts';
 import { ReplayProbe } from './replay-probe.ts';
 import { SilentConsumers } from './silent-consumers.ts';
-import { causeOfLoss, overlapsFailed, replayed } from './xa-answers.ts';
+import { causeOfLoss, overlapsFailed, replayed, rolledBackByClient } from './xa-answers.ts';
 import { isOfAtomikos } from './xids.ts';
 
 /** This connection's part of a branch, until it is prepared. It ends with the connection. */
@@ -50,6 +50,8 @@ export class OpenBranches {
   readonly #idle = new Set<OpenBranch>();
   /** Those with a probe. */
   readonly #probed = new Set<OpenBranch>();
+  /** The highest id of an END that has got a probe; null: there is none, or the replay is over. */
+  #lastProbedId: number | null = null;
   /** The branch that has acknowledged each delivery last. */
   readonly #owners = new WeakMap<HeldDelivery, OpenBranch>();
   /** The client has replayed more ended parts than its sessions can have unfinished. */
@@ -75,7 +77,16 @@ export class OpenBranches {
   }
 
   /** Returns null if the connection has too many. */
-  begin(xid: string): OpenBranch | null {
+  begin({ commandId }: CommandHead, xid: string): OpenBranch | null {
+    // A connection whose parts are all finished over others gets no request that would end its replay. But a replay
+    // does not wait for the answers to its ENDs, and its commands are older than those that follow it.
+    if (
+      commandId > (this.#lastProbedId ?? Infinity) &&
+      !this.#probed.values().some(({ probe }) => probe!.isWithholding)
+    ) {
+      this.#lastProbedId = null;
+      this.#context.restoration.end();
+    }
     const branch = this.#byXid.get(xid) ?? this.#create(xid);
     if (branch === null) return null;
     branch.endId = null;
@@ -126,6 +137,7 @@ export class OpenBranches {
       if (this.#byXid.get(branch.xid) === branch) this.leave(branch, replayed);
     });
     this.#probed.add(branch);
+    this.#lastProbedId = Math.max(this.#lastProbedId ?? 0, command.commandId);
     branch.probe.withhold(command, whenKnown);
   }
 
@@ -136,6 +148,7 @@ export class OpenBranches {
   acknowledge(branch: OpenBranch, consumer: JmsConsumer, range: readonly HeldDelivery[]): void {
     const own: HeldDelivery[] = [];
     this.#silent.noteAck(consumer);
+    if (this.#owners.get(range.at(-1)!) !== branch) this.noteRepeated(range.at(-1)!);
     for (const delivery of range) {
       const owner = this.#owners.get(delivery) ?? branch;
       const isUnfinished = owner !== branch && (owner.isVoid || this.#byXid.get(owner.xid) === owner);
@@ -151,6 +164,24 @@ export class OpenBranches {
     branch.consumers.add(consumer);
   }
 
+  /**
+   * The client gives the delivery to its application again. So it has rolled back the branch that has acknowledged it,
+   * although the manager's request has not reached the broker.
+   */
+  noteRepeated(delivery: HeldDelivery): void {
+    const owner = this.#owners.get(delivery);
+    if (owner?.transaction.acknowledged.has(delivery) === true) this.#giveUp(owner);
+  }
+
+  #giveUp(branch: OpenBranch): void {
+    if (this.#byXid.get(branch.xid) !== branch || branch.endId === null || branch.enlistment === 'none') return;
+    branch.isVoid = true;
+    this.remove(branch);
+    this.abort(branch);
+    this.leave(branch, rolledBackByClient);
+    branch.transaction.acknowledged.clear();
+  }
+
   /** See `JmsTransactions.withdraw`. */
   withdraw(delivery: HeldDelivery): void {
     this.#owners.get(delivery)?.transaction.acknowledged.delete(delivery);
@@ -161,6 +192,8 @@ export class OpenBranches {
     // The client may have rolled the other branch back, and received its deliveries again in this one. This branch's
     // rollback repeats them all, so the next branch knows.
     for (const other of overlapped) {
+      // Atomikos finishes a session's branch before it begins the next.
+      if (isOfAtomikos(other.xid)) this.#giveUp(other);
       if (!other.isVoid) continue;
       other.transaction.acknowledged.clear();
       transaction.failure ??= overlapsFailed;
@@ -168,7 +201,7 @@ export class OpenBranches {
     const obstacle = transaction.findObstacle();
     if (obstacle !== null || transaction.acknowledged.size > 0) return obstacle;
     // Atomikos goes on if `end` throws, which it does before the acknowledgement.
-    if (isOfAtomikos(xid) && this.#silent.listUnproven(transaction.sendingSession).length > 0) return acksMayBeLost;
+    if (isOfAtomikos(xid) && this.#silent.hasUnproven(transaction.sendingSession)) return acksMayBeLost;
     // This call also begins to watch a silent consumer, which may never get a further message and so a further branch.
     const silence = this.#silent.findObstacle(transaction.sendingSession);
     return transaction.mayBeReplayed && !this.#consumers.isEmpty ? acksMayBeLost : silence;

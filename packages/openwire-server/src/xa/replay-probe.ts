@@ -29,6 +29,10 @@ export class ReplayProbe {
     this.#onReplayed = onReplayed;
   }
 
+  get isWithholding(): boolean {
+    return this.#withheld.length > 0;
+  }
+
   /** `whenKnown` calls its argument when the END may be answered. */
   withhold({ commandId, responseRequired }: CommandHead, whenKnown: (answer: () => void) => void): void {
     this.#isFinished = false;

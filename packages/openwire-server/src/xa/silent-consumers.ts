@@ -28,6 +28,7 @@ export class SilentConsumers {
   readonly #hasEndedBranch: () => boolean;
   readonly #acknowledging = new WeakSet<JmsConsumer>();
   readonly #closed = new WeakSet<JmsConsumer>();
+  readonly #failedOnce = new WeakSet<JmsConsumer>();
   #timer: Timer | null = null;
 
   /** `hasEndedBranch`: whether an open branch has ended without acknowledgements. */
@@ -56,8 +57,21 @@ export class SilentConsumers {
     this.#timer?.cancel();
   }
 
-  /** Returns the consumers that can still make `end` throw, in a branch whose sends are of that session. */
-  listUnproven(sessionId: number | null): readonly JmsConsumer[] {
+  /**
+   * Whether a consumer may have made `end` throw, in a branch whose sends are of that session. A consumer that has just
+   * been rolled back acknowledges next. If the session only sends instead, all its branches would fail, so the consumer
+   * is closed at the second one.
+   */
+  hasUnproven(sessionId: number | null): boolean {
+    const unproven = this.#listUnproven(sessionId);
+    for (const consumer of sessionId === null ? [] : unproven) {
+      if (this.#failedOnce.has(consumer)) this.#close(consumer);
+      this.#failedOnce.add(consumer);
+    }
+    return unproven.length > 0;
+  }
+
+  #listUnproven(sessionId: number | null): readonly JmsConsumer[] {
     if (!this.#context.restoration.isReconnect) return [];
     return this.#consumers.list().filter((consumer) => {
       const isUnproven = consumer.mayRollBackItself && !this.#acknowledging.has(consumer);
@@ -68,7 +82,7 @@ export class SilentConsumers {
   }
 
   #listSuspects(sessionId: number | null): readonly JmsConsumer[] {
-    const suspects = this.listUnproven(sessionId);
+    const suspects = this.#listUnproven(sessionId);
     return suspects.length > 0 && this.#hasEndedBranch() ? suspects : [];
   }
 

@@ -49,6 +49,9 @@ export const notEnded: JmsRefusal = rollbackFor(
 export const joinedLate: JmsRefusal = rollbackFor(
   'Another connection has joined the XA branch during its commit. Repeat the transaction.',
 );
+export const rolledBackByClient: JmsRefusal = rollbackFor(
+  'The client has given the messages of the XA branch to its application again. Repeat the transaction.',
+);
 export const overlapsFailed: JmsRefusal = rollbackFor(
   'The consumer has messages of an earlier XA branch that has failed over another connection. Repeat the transaction.',
 );

@@ -85,7 +85,7 @@ export class XaBranches {
     switch (operation) {
       case operations.begin:
         if (!isOfAtomikos(xid)) this.#context.useOwnResourceId();
-        return this.#begin(xid) === null ? undefined : this.#context.client.answer(command);
+        return this.#begin(command, xid) === null ? undefined : this.#context.client.answer(command);
       case operations.end:
         return branch === undefined ? this.#context.client.answer(command) : this.open.end(command, branch);
       case operations.prepare:
@@ -118,8 +118,8 @@ export class XaBranches {
     return replayed;
   }
 
-  #begin(xid: string): OpenBranch | null {
-    const branch = this.open.begin(xid);
+  #begin(command: CommandHead, xid: string): OpenBranch | null {
+    const branch = this.open.begin(command, xid);
     if (branch !== null) return branch;
     // The client would not learn of a refusal, and could resume the branch without its first part.
     const text = `A connection may have ${this.#context.limits.transactions} open XA branches (limits.transactions).`;
@@ -165,7 +165,7 @@ export class XaBranches {
     const { goal, failure } = this.#context.branches().partsOf(xid);
     if (goal !== 'work' && failure === undefined)
       return completion === 'prepare' ? this.#repeatVote(command, xid, null) : this.#decide(command, xid, 'commit');
-    const branch = this.#begin(xid);
+    const branch = this.#begin(command, xid);
     if (branch !== null) this.#collect(command, branch, completion);
   }
 

@@ -70,11 +70,14 @@ export class OwnBranches implements TurnTask<BrokerEffect[]> {
   toLogged(session: EdgeSession, order: BranchOrder, groups: readonly PendingSettlements[]): LoggedOrder {
     const own = order.action === 'rollBack' ? this.#bySession.get(session)?.get(branchKeyOf(order)) : undefined;
     if (own === undefined) return { order, groups };
-    const returned = own.groups?.every((group) => this.#isOpen(group)) === true ? own.groups : null;
+    const hasPart = this.#hasPart(session, order);
+    // A session that has lost its part of a joined branch cannot take back the messages of the others.
+    const mayTakeBack = (hasPart || own.position !== 0) && own.groups?.every((group) => this.#isOpen(group)) === true;
+    const returned = mayTakeBack ? own.groups : null;
     own.groups = null;
     for (const group of returned ?? []) this.#consumers.get(group.consumer)!.outstanding.push(group);
     const ofWhole = returned === null ? 'rollBack' : 'handBack';
-    const action = this.#hasPart(session, order) ? 'handBackPart' : ofWhole;
+    const action = hasPart ? 'handBackPart' : ofWhole;
     return { order: { ...order, action }, groups: returned ?? [] };
   }
 

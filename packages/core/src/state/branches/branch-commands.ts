@@ -50,6 +50,8 @@ export class BranchCommands {
    */
   end(sequence: ProposalSequenceState, position: LogPosition, input: ByteReader): readonly TransactionPart[] | null {
     const order = readBranchOrder(input);
+    if (this.lacksEnlistment(order) && this.#branches.parts.find(order) === undefined)
+      this.#enlist(order, sequence.epoch);
     if (order.action === 'commitAlone') return this.#commitAlone(sequence, position, order, input);
     if (isPreparing(order)) return this.#prepare(sequence, position, order, input) ? [] : null;
     const list = this.#branches.parts.find(order);
@@ -61,6 +63,17 @@ export class BranchCommands {
     else if (order.action === 'handBackPart' && ownList !== undefined) this.#handBack(ownList, order.part, input);
     else this.#decideForManager(order, order.action === 'handBackPart' ? 'rollBack' : order.action);
     return [];
+  }
+
+  /**
+   * Whether the order finishes a part whose `enlist` may be among the lost entries of a damaged log. If the branch has
+   * no other part, `end` enlists it.
+   */
+  lacksEnlistment(order: BranchOrder): boolean {
+    if (this.#lost.lastPosition === 0 || (order.action !== 'commitAlone' && order.action !== 'preparePart'))
+      return false;
+    const isListed = this.#branches.parts.find(order)?.sessions.has(order.part) === true;
+    return !isListed && this.#branches.failureOf(order) === undefined;
   }
 
   /** The sequence's lease has expired, or its process has ended. Its sessions may never finish their parts. */
