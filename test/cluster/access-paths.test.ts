@@ -314,11 +314,10 @@ t.test('a durable subscription belongs to the user who created it', async (t) =>
     /: it belongs to another user, and user boss has no admin permission for \/topic\/news$/,
   );
   t.notOk(await accessPaths.subscribe('boss', '/dsub/billing.main'), 'another reader of the topic may not consume it');
-  t.equal(await sendByStomp('boss', `SUBSCRIBE\nselector:a = 1\n${durable}`, at), null);
-  t.equal(
-    (await ask('boss', 'DELETE', queuePath('/dsub/billing.main~boss'))).status,
-    200,
-    'another user does not replace the subscription, but gets a separate one',
+  t.match(
+    await sendByStomp('boss', `SUBSCRIBE\nselector:a = 1\n${durable}`, at),
+    'it belongs to another user',
+    'another user does not replace the subscription',
   );
   const occupant = await connectAs('guest', at);
   t.equal(occupant.count('CONNECTED'), 1);

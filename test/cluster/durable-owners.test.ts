@@ -16,10 +16,11 @@ t.teardown(() => cluster.stop(!t.passing()));
 const node = await cluster.settled();
 await cluster.logged(node, /all members support feature level/);
 
-async function run(command: string): Promise<void> {
+async function run(command: string): Promise<string> {
   const admin = `http://${login}@127.0.0.1:${node.adminPort}`;
-  const { code, stderr } = await lockstep(...command.split(' '), '--admin', admin);
+  const { code, stdout, stderr } = await lockstep(...command.split(' '), '--admin', admin);
   if (code !== 0) throw new Error(`${command}: ${stderr}`);
+  return stdout;
 }
 
 function connect(user: string, more: Readonly<Record<string, string>> = {}): Promise<ReceiptClient> {
@@ -46,14 +47,29 @@ async function findStored(user: string, clientId = 'desk', topic = '/topic/order
   return client.bodies.filter((body) => !body.startsWith('mark'));
 }
 
+/** Returns the ERROR for the SUBSCRIBE of `subscribe`. */
+async function findRefusal(user: string, clientId = 'desk', topic = '/topic/orders'): Promise<string> {
+  const client = await connect(user, { 'client-id': clientId });
+  const answer = await client.subscribe(topic, { ack: 'client', 'activemq.subscriptionName': 'main' });
+  client.raw.drop();
+  return answer;
+}
+
+const remedy = /belongs to another user, .*; use another name, or ask an administrator .* to grant `read`/;
+
 await run('permissions set > read=* write=* admin=lockstep-admins');
 for (const user of ['shop', 'web', 'mail', 'audit']) await run(`users add ${user} --group ${user} --password secret`);
 
-t.test('another user gets a separate subscription, and cannot consume the queue', async (t) => {
+t.test('another user gets an ERROR instead of an empty subscription, and the messages after a grant', async (t) => {
   t.same(await findStored('shop'), []);
   const web = await connect('web');
   await web.send('/topic/orders', 'order');
-  t.same(await findStored('web'), []);
+  t.match(await findRefusal('web'), remedy);
+  t.match(await run('queues'), /^\/dsub\/desk\.main .* owner shop$/m);
+  t.notMatch(await run('queues'), '~web');
+  await run('permissions set /dsub/desk.main read=web --yes');
+  t.same(await findStored('web'), ['order']);
+  await run('permissions remove /dsub/desk.main --yes');
   t.equal(await web.subscribe('/dsub/desk.main', { browser: 'true' }), 'RECEIPT');
   t.match(await web.ask('SUBSCRIBE', { id: '2', destination: '/dsub/desk.main' }), 'it belongs to another user');
   t.same(await findStored('root'), ['order']);
@@ -66,7 +82,7 @@ t.test("the removed owner's groups still decide after a crash", async (t) => {
   await cluster.kill(node);
   cluster.revive(node);
   await cluster.settled();
-  t.same(await findStored('mail'), []);
+  t.match(await findRefusal('mail'), remedy);
   t.same(await findStored('shop2'), ['order']);
 });
 
@@ -77,7 +93,7 @@ t.test('a successor keeps the subscription in another group, also after a backup
   await run(`backup ${backup}`);
   await run('delete /dsub/desk.main --force');
   await run(`import ${backup}`);
-  t.same(await findStored('audit'), []);
+  t.match(await findRefusal('audit'), remedy);
   t.same(await findStored('shop2'), ['order']);
 });
 
@@ -102,17 +118,19 @@ t.test('a consumer is disconnected when it loses the right to a subscription', a
   t.match(await byQueue.send('/topic/other', ''), 'it belongs to another user');
 });
 
-t.test('a successor goes on with a separate subscription, also after the usual one has ended', async (t) => {
-  t.same(await findStored('mail', 'till', '/topic/sales'), []);
-  await (await connect('web')).send('/topic/sales', 'sale');
+t.test('a separate subscription serves its user and the successors, also after the usual one has ended', async (t) => {
+  t.same(await findStored('mail', 'till', '/topic/tips'), []);
+  await (await connect('web')).send('/topic/tips', 'tip');
   for (const user of ['mail2', 'mail3']) await run(`users add ${user} --group mail --password secret`);
-  t.same(await findStored('mail2', 'till', '/topic/sales'), ['sale']);
+  t.same(await findStored('mail2', 'till', '/topic/tips'), ['tip']);
   await run('delete /dsub/till.main --force');
-  t.same(await findStored('mail3', 'till', '/topic/sales'), ['sale']);
-  t.same(await findStored('audit', 'till', '/topic/sales'), [], 'a user of another group does not');
+  t.same(await findStored('mail3', 'till', '/topic/tips'), ['tip']);
+  t.match(await findRefusal('audit', 'till', '/topic/tips'), remedy, 'a user of another group is refused');
   await run('users add mail4 --group mail --password secret');
-  t.same(await findStored('mail4', 'till', '/topic/returns'), [], 'nor does a successor with another topic');
-  t.same(await findStored('mail', 'till', '/topic/sales'), ['sale']);
+  t.same(await findStored('mail4', 'till', '/topic/returns'), [], 'a successor with another topic gets a new one');
+  await findStored('mail4', 'till', '/topic/tips');
+  t.same(await findStored('mail', 'till', '/topic/tips'), ['tip'], 'although the usual one has its topic now');
+  t.match(await run('queues'), /^\/dsub\/till\.main~mail .* owner mail$/m);
 });
 
 t.test('users of different groups share a subscription while its topic has sharedSubscriptions', async (t) => {
@@ -126,6 +144,6 @@ t.test('users of different groups share a subscription while its topic has share
   await run('policies set /topic/prices sharedSubscriptions=false --yes');
   t.match(await mail.send('/topic/other', ''), 'it belongs to another user');
   await web.leave();
-  t.same(await findStored('mail', 'board', '/topic/prices'), []);
+  t.match(await findRefusal('mail', 'board', '/topic/prices'), remedy);
   t.same(await findStored('web', 'board', '/topic/prices'), ['price']);
 });

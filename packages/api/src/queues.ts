@@ -65,6 +65,7 @@ const status = {
     .describe('The latest failures, until five minutes after their last retry was due'),
   paused: z.boolean().describe('Whether an operator has paused deliveries'),
   topic: z.string().nullable().describe('Topic or topic pattern that the queue is bound to'),
+  owner: z.string().exactOptional().describe('User who owns the durable subscription; absent: no user does'),
   account: accountSchema.nullable().exactOptional().describe('Null or absent: the queue has no account'),
   stream: streamSchema.exactOptional(),
   oldestAgeMs: countSchema(

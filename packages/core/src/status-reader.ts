@@ -178,6 +178,7 @@ export class StatusReader {
       const { consumers, inFlight } = this.#consumersOf(name);
       const { depth, delayed, bytes, paused, topic, account = null, stream, oldestAgeMs } = this.#describe(name, bound);
       const unsettled = depth - (queue?.list.length ?? 0) + inFlight;
+      const owner = topic === null ? undefined : this.#ports.state().declarations.ownersOf(name)[0]?.login;
       return {
         name,
         depth,
@@ -187,6 +188,7 @@ export class StatusReader {
         ...(delayed !== undefined && { delayed }),
         paused,
         topic,
+        ...(owner && { owner }),
         account,
         ...(stream && { stream }),
         ...(oldestAgeMs !== undefined && { oldestAgeMs }),

@@ -261,7 +261,7 @@ class Decision {
 
   /** Refuses a consumer who would take the messages of another user's private durable subscription. */
   #aboutPrivate(): Denial | null {
-    return this.#findStanding() !== 'stranger' || this.#isLetIn ? null : this.#ownedByOther();
+    return this.#findStanding() !== 'stranger' || this.#isLetIn ? null : { ...this.#ownedByOther(), isPrivate: true };
   }
 
   /** Whether the entries let the user consume the durable subscription, regardless of its owner. */

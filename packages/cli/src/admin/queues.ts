@@ -40,7 +40,7 @@ function describeStream(stream: QueueStatus['stream']): readonly string[] {
   return [stream.readers ? `stream, lag ${stream.lag}` : 'stream'];
 }
 
-function formatRemarks({ paused, delayed, recentFailures, stream, topic }: QueueStatus): string {
+function formatRemarks({ paused, delayed, recentFailures, stream, topic, owner }: QueueStatus): string {
   return [
     ...(paused ? ['PAUSED'] : []),
     ...(recentFailures?.isFailing === true ? ['FAILING'] : []),
@@ -48,6 +48,7 @@ function formatRemarks({ paused, delayed, recentFailures, stream, topic }: Queue
     ...(delayed === undefined ? [] : [`${delayed} delayed`]),
     ...describeStream(stream),
     ...(topic === null ? [] : [`gets ${topic}`]),
+    ...(owner === undefined ? [] : [`owner ${owner}`]),
   ].join(', ');
 }
 

@@ -35,7 +35,7 @@ const DIFFERENCES = [
   'A message without the header `persistent` is stored, and becomes a dead letter when a consumer rejects it. So does a non-persistent message that a topic has passed to a queue or a durable subscription. ActiveMQ drops them then, unless `processNonPersistent` is set.',
   'Each copy of a message, such as those in the queues of a virtual or composite topic, becomes a dead letter of its own. ActiveMQ keeps only the first one in a shared dead letter queue.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
-  "A durable subscription belongs to the user who created it. Only this user can change or delete it. A user who lacks one of that user's groups gets a separate subscription.",
+  "A durable subscription belongs to the user who created it. Only this user can change or delete it. A user who lacks one of that user's groups gets an ERROR for it.",
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
   'A permission for all topics does not grant the advisories. Their readers need an entry for ActiveMQ.Advisory.>, or `watch`.',
   'A message with a higher `priority` overtakes others in every queue. At ActiveMQ, it does so only with `prioritizedMessages`.',

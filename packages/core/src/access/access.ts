@@ -52,6 +52,8 @@ export interface Denial {
   readonly destination: string | null;
   /** The destination belongs to another user. Its owner needs no permission. */
   readonly isOwned?: true;
+  /** It is a private durable subscription, which an entry that names it would open to the user. */
+  readonly isPrivate?: true;
   /**
    * How `{user}` is spelled for this user in a destination, if that differs from the user's name: see `levelOfUser`.
    */
@@ -199,6 +201,9 @@ export const openAccess: AccessControl = {
   },
 };
 
+const privateRemedy =
+  '; use another name, or ask an administrator to delete the subscription, or to grant `read` in an entry that names it';
+
 /** Describes the missing permission, to follow the name of the action. `asked`: the requested destination. */
 export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | null, denial: Denial): string {
   const who = describeUser(user);
@@ -209,7 +214,8 @@ export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | nu
   const level = userLevel === undefined ? '' : `; in the user's own destinations, the name is written ${userLevel}`;
   // For a composite destination, name the part without permission.
   const owned = isOwned === true ? 'it belongs to another user, and ' : '';
+  const end = denial.isPrivate === true ? privateRemedy : level;
   if (asked === null || asked.split(',').includes(destination))
-    return `${quoteForError(destination)}: ${owned}${lacking}${level}`;
-  return `${quoteForError(asked)}: ${owned}${lacking} for ${quoteForError(destination)}${level}`;
+    return `${quoteForError(destination)}: ${owned}${lacking}${end}`;
+  return `${quoteForError(asked)}: ${owned}${lacking} for ${quoteForError(destination)}${end}`;
 }

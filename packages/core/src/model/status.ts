@@ -28,6 +28,8 @@ export interface QueueStatus extends TrafficRates, QueueFailures {
   readonly paused: boolean;
   /** The topic name or pattern to which the queue is bound; null: none. */
   readonly topic: string | null;
+  /** The user who owns the durable subscription. Absent: no user does. */
+  readonly owner?: string;
   /** The messages that have entered and left it; null until the counting has begun. */
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */

@@ -22,6 +22,8 @@ const ofSharedDestination: readonly RegExp[] = [
   /it has messages or consumers, and can't become exclusive/,
   // The owner of a durable subscription chooses its kind.
   /a durable subscription has no offsets/,
+  // Another user has a private durable subscription with the same name and topics.
+  /it belongs to another user, .*; use another name/,
   // A reader has bound `A::Q` to the topic `A`. The other users of `A::Q` then need the permissions for that topic.
   /\/queue\/(\S+?)::.* has no (?:read|write) permission for \/topic\/\1$/,
   // The messages of other users take room. That is the subject of the law of bounds.

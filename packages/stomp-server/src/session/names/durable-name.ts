@@ -59,7 +59,7 @@ export function toDurableName(
   return durableName(clientId, `${id}.${bareName(topic)}`);
 }
 
-/** The name of a user's subscription if another user has taken the usual name. Escaped names have no `~`. */
+/** The name of a user's subscription if another user has the usual name for other topics. Escaped names have no `~`. */
 export function privateDurableName(name: string, user: string): string {
   return `${name}~${escapeSubscriptionName(user, true).slice(0, nameLengthMax)}`;
 }

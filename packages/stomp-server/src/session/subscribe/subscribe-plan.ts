@@ -1,4 +1,4 @@
-import type { Access, DurableChange, DurableRequest, Plan, SubscriptionOptions } from '@lockstep/core';
+import type { Access, DurableChange, DurableRequest, Plan } from '@lockstep/core';
 import { splitComposite } from '@lockstep/core';
 import { allTopics, bareName, durableQueueName, isDurableQueue, isSharedSubscription } from '@lockstep/kernel';
 
@@ -55,51 +55,45 @@ function planContinuation({ destination, checks = [] }: Pick<ParsedSubscribe, 'd
   return [...checks, { action: 'read', destination } as const].map((check) => ({ ...check, createsNothing: true }));
 }
 
-/**
- * Gives a durable subscription its owner and its final name. Clients choose the names, so another user may have a
- * subscription of the same name, which is private or has other topics. This user is not refused then, but gets a
- * subscription with a private name.
- */
+/** Gives a durable subscription its owner and its final name. */
 export function withDurableOwner(request: ParsedSubscribe, context: SessionContext): ParsedSubscribe {
   const { options } = request;
   const { owner, user, groups = [] } = context.access;
   if (options === null || options.durableName === null || owner === null) return request;
   const name = options.durableName;
-  const change = changeOf(request, context);
-  const mayBePrivate = user !== null && !isSharedSubscription(durableQueueName(name));
-  const isTaken =
-    (change === 'moved' || (change !== 'new' && mayBePrivate)) &&
-    !context.permits(change === 'moved' ? 'end' : 'share', durableQueueName(name));
-  const own = isTaken && user !== null ? privateDurableName(name, user) : findDurableName(name, context);
-  const mayInherit = mayBePrivate && (isTaken || change === 'new') && !hasDurable(own, context);
-  const durableName = (mayInherit ? findInheritedName(request, options, name, context) : undefined) ?? own;
+  const changeAs = (durableName: string): DurableChange =>
+    changeOf({ ...request, options: { ...options, durableName } }, context);
+  const durableName = user === null ? name : chooseDurableName(name, user, changeAs, context);
   const queue = durableQueueName(durableName);
+  const mayBePrivate = user !== null && !isSharedSubscription(queue);
   const claim = mayBePrivate && { ownerGroups: groups, isSuccessor: context.permits('succeed', queue) };
   return { ...request, options: { ...options, durableName, owner, ...claim } };
 }
 
 /**
- * Returns the name of another user's separate subscription to the same topics, if this user is a successor there. The
- * second user of a password change would otherwise start with an empty subscription.
+ * Clients choose the names, so another user may have a subscription of the same name. If that has other topics, this
+ * user gets a separate one, with a private name. If it has the same topics, it may be this client's own under an
+ * earlier login. It is then chosen even if the user may not consume it: an ERROR is better than an empty subscription.
  */
-function findInheritedName(
-  request: ParsedSubscribe,
-  options: SubscriptionOptions,
+function chooseDurableName(
   name: string,
+  user: string,
+  changeAs: (durableName: string) => DurableChange,
   context: SessionContext,
-): string | undefined {
-  const queue = context.broker
-    .separateDurablesOf(durableQueueName(name))
-    .find(
-      (one) =>
-        changeOf({ ...request, options: { ...options, durableName: bareName(one) } }, context) !== 'moved' &&
-        context.permits('succeed', one),
-    );
-  return queue === undefined ? undefined : bareName(queue);
+): string {
+  const own = privateDurableName(name, user);
+  if (changeAs(own) !== 'new') return own;
+  const queue = durableQueueName(name);
+  const isMoved = changeAs(name) === 'moved';
+  if (isMoved && context.permits('end', queue)) return name;
+  const separate = context.broker.separateDurablesOf(queue).map((one) => bareName(one));
+  const alike = [name, ...separate].filter((one) => changeAs(one) === 'none' || changeAs(one) === 'replaced');
+  const usable = alike.find((one) => context.permits('share', durableQueueName(one)));
+  return usable ?? alike[0] ?? (isMoved ? own : name);
 }
 
 /**
- * Returns the user's private form of `name` (see `withDurableOwner`) if a subscription with that private name exists,
+ * Returns the user's private form of `name` (see `chooseDurableName`) if a subscription with that private name exists,
  * and otherwise `name`.
  */
 export function findDurableName(name: string, context: SessionContext): string {
