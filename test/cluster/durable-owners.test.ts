@@ -55,7 +55,7 @@ async function findRefusal(user: string, clientId = 'desk', topic = '/topic/orde
   return answer;
 }
 
-const remedy = /belongs to another user, .*; use another name, or ask an administrator .* to grant `read`/;
+const remedy = /belongs to another user, .*; use another name, or get `read` for this one$/;
 
 await run('permissions set > read=* write=* admin=lockstep-admins');
 for (const user of ['shop', 'web', 'mail', 'audit']) await run(`users add ${user} --group ${user} --password secret`);

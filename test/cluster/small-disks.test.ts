@@ -155,6 +155,18 @@ async function replaceBacklog(t: Test, isKilled: boolean): Promise<void> {
   t.notMatch(cluster.log(c), 'not enough disk space');
 }
 
+/** The slave c has paused. It cannot learn that a user was added or removed, so its admin port must not rely on its own. */
+async function checkPausedIsBehind(t: Test, cluster: ProcessCluster): Promise<void> {
+  const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+  const at = (node: ProcessNode, command: string): ReturnType<typeof lockstep> =>
+    lockstep(...command.split(' '), '--admin', `127.0.0.1:${node.adminPort}`);
+  for (const command of ['queues', 'settings', 'purge backlog', 'users add eve --password secret'])
+    t.match(await at(c, command), { stderr: /has paused because its disk is full/ }, command);
+  t.match((await at(c, 'alarms')).stdout, 'disk-full');
+  await until('the master to know', async () => /^c .* PAUSED/m.test((await at(a, 'members')).stdout));
+  t.match(await at(a, 'members remove b'), { stderr: /would need node c, whose disk is full/ });
+}
+
 /** The master and the slave b have four times the disk of the slave c, which restarts while it is full. */
 async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number): Promise<void> {
   const backlog = await Backlog.start(t, { dataBytes: 4 * mebibytes * mebibyte });
@@ -176,6 +188,7 @@ async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number): 
     await until('node c to name its disk as the reason why it is not ready', async () =>
       (await (await cluster.ask(c, '/readyz')).text()).includes('the disk of this node is full'),
     );
+    await checkPausedIsBehind(t, cluster);
     if (left === 0) break;
     await cluster.kill(c);
     cluster.revive(c);

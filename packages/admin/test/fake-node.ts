@@ -114,6 +114,8 @@ export class FakeNode implements RunningNode {
     };
   }
 
+  readonly isBehind = false;
+
   logStatus(): ReturnType<RunningNode['logStatus']> {
     const { node } = this.#options;
     const still = {

@@ -33,6 +33,7 @@ const member = {
     .boolean()
     .nullable()
     .describe('Whether the member is reachable. In a confirmed list of members: it has answered since the request'),
+  paused: z.literal(true).exactOptional().describe('Its disk was full, and it has not caught up since'),
 };
 const memberStatus = z.object(member);
 export type ClusterMemberStatus = Answer<typeof memberStatus>;

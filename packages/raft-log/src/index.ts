@@ -65,3 +65,4 @@ export { findDivergence, isHistory } from './driver/history.ts';
 export type { History, RemovedEntries } from './driver/history.ts';
 export { LiveSet } from './driver/live-set.ts';
 export { termOfPayload } from './driver/storage/record.ts';
+export { followsLog } from './driver/membership/membership-driver.ts';

@@ -8,8 +8,9 @@ export interface AdmissionFacts {
    * - `no-broker`: the node has not founded or joined a broker, so it holds nothing and can ask nobody.
    * - `caught-up`: at some time since its start, the node has applied all of a master's revisions of the settings. It
    *   stays `caught-up` when it loses that master. A witness only needs to have a master.
+   * - `paused`: the node has a master, but takes no revisions from it, because its disk is full. That can last for days.
    */
-  readonly contact: 'no-broker' | 'no-master' | 'catching-up' | 'caught-up';
+  readonly contact: 'no-broker' | 'no-master' | 'catching-up' | 'caught-up' | 'paused';
   /** `unusable`: the latest revision is not valid at this node, which has only its local users then. */
   readonly settings: 'unknown' | 'known' | 'unusable';
   /** Whether it has users, a directory or an issuer, from its file or from the broker's settings. */
@@ -56,6 +57,11 @@ const notCaughtUp: EntryPointRefusal = {
   reason:
     'there is no master, or this node has not caught up with it since its start: check the broker with `lockstep status`',
 };
+const paused: EntryPointRefusal = {
+  cause: 'not-ready',
+  reason:
+    'this node has paused because its disk is full, so its users and permissions may be outdated: use another node, and see the alarm `disk-full`',
+};
 const noLogins: EntryPointRefusal = {
   cause: 'no-logins',
   reason:
@@ -92,7 +98,7 @@ function admitRequest(node: AdmissionFacts, port: AdminPort, request: RequestKin
   const isInformed = knowsLogins(node);
   if (!isInformed && !node.hasLogins && isExposed) return withoutSettings;
   if (requestKinds.indexOf(request) > requestKinds.indexOf(findLastServed(node)))
-    return isInformed || request === 'change' ? notCaughtUp : withoutSettings;
+    return node.contact === 'paused' ? paused : isInformed || request === 'change' ? notCaughtUp : withoutSettings;
   if (node.hasLogins) return 'users';
   if (node.settings === 'unusable') return unusableSettings;
   // A node that needs users and has none keeps an admin port on loopback open, so that `lockstep users add` can add the
@@ -107,6 +113,7 @@ function knowsLogins({ isWitness, settings, hasLogins, membersWithLogins }: Admi
 
 function findLastServed(node: AdmissionFacts): RequestKind {
   const { contact, hasLogins } = node;
+  if (contact === 'paused') return hasLogins || knowsLogins(node) ? 'alarms' : 'status';
   const hasMaster = contact === 'catching-up' || contact === 'caught-up';
   if (knowsLogins(node)) return contact === 'caught-up' ? 'change' : hasMaster ? 'local' : 'private';
   // From here on, the node does not know the broker's settings. While it has no master, it has no data of the broker

@@ -8,7 +8,7 @@ import type { AdminPort, EntryPoint, AdmissionFacts, RequestKind } from '../src/
 
 const values: { readonly [Key in keyof AdmissionFacts]: readonly AdmissionFacts[Key][] } = {
   isWitness: [false, true],
-  contact: ['no-broker', 'no-master', 'catching-up', 'caught-up'],
+  contact: ['no-broker', 'no-master', 'catching-up', 'caught-up', 'paused'],
   settings: ['unknown', 'known', 'unusable'],
   hasLogins: [false, true],
   needsLogins: [false, true],
@@ -67,7 +67,7 @@ t.test('every combination keeps the rules', (t) => {
       return { ...node, ...entryPoint, outcome, isIn: outcome === 'anybody' || outcome === 'users' };
     }),
   );
-  t.equal(cases.length, 384 * 23);
+  t.equal(cases.length, 480 * 23);
   t.ok(cases.every(({ port, outcome }) => port !== 'anonymous-admin' || outcome === 'anybody'));
   const guarded = cases.filter(({ port }) => port !== 'anonymous-admin');
   for (const [rule, breaks] of Object.entries(rules)) t.equal(guarded.find(breaks), undefined, rule);
@@ -121,6 +121,8 @@ t.test('the manual says whom a node admits', (t) => {
 t.test('the manual says what the admin port serves until the node has caught up', (t) => {
   const hasMaster = ({ contact }: AdmissionFacts): boolean => contact === 'catching-up' || contact === 'caught-up';
   const rows: Rows = {
+    'paused, new without users': (node) => node.contact === 'paused' && isNew(node) && !node.hasLogins,
+    paused: (node) => node.contact === 'paused',
     'has caught up': (node) => !isNew(node) && node.contact === 'caught-up',
     'restarted, no master': (node) => !isNew(node) && !hasMaster(node),
     'restarted, catching up': (node) => !isNew(node),

@@ -1,4 +1,5 @@
 /** Producers keep trying at three nodes whose disks have different sizes. */
+import type { NodeId } from '@lockstep/kernel';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -113,4 +114,20 @@ t.test('a worker that replaces each message by a smaller one goes on while the s
   worker.send('COMMIT', { transaction: 't', receipt: 'swap' });
   await sim.until('the answer', () => worker.hasReceipt('swap') || worker.error !== undefined);
   t.equal(worker.error, undefined);
+});
+
+t.test('a paused slave is behind for itself and for the master, and can be removed', async (t) => {
+  const sim = await start(0);
+  const [master, , small] = sim.nodes;
+  small.host.device.capacityBytes = 16 * segmentBytes;
+  await sim.pass(3000);
+  const producers = new Producers(sim);
+  while (!small.node!.isBehind) t.ok(await producers.send(await sim.connect(master), 10, 8000));
+  const { log } = master.node!;
+  const behind = (): readonly string[] => log.status.members.filter(({ isBehind }) => isBehind).map(({ id }) => id);
+  await sim.until('the master to know', () => behind().length > 0);
+  t.same(behind(), [small.name]);
+  void log.members.change({ remove: [small.name as NodeId] });
+  await sim.until('the removal', () => log.status.members.length === 2);
+  t.ok(await producers.send(await sim.connect(master), 1, 8000));
 });

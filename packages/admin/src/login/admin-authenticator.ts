@@ -156,6 +156,7 @@ export class AdminAuthenticator {
    */
   #shouldWait(request: RequestKind): boolean {
     const { contact, settings } = this.security.admissionFacts;
+    if (contact === 'paused') return false;
     if (contact === 'catching-up' && (settings === 'unknown' || !isWatching(request))) return true;
     const decision = this.#decide(request);
     return typeof decision !== 'string' && decision.cause === 'not-ready';

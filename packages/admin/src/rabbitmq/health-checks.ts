@@ -85,7 +85,9 @@ async function checkQuorum({ node }: FastifyRequest): Promise<string | null> {
   const voters = (await node.members()).members.filter(({ part }) => !['learner', 'joining', 'standby'].includes(part));
   if (voters.length === 1 || !voters.some(({ id }) => id === self)) return null;
   // A voter that has lost its data has the role of a learner until it has caught up.
-  const others = voters.filter(({ id, alive, role }) => id !== self && alive === true && role !== 'learner').length;
+  const others = voters.filter(
+    ({ id, alive, paused, role }) => id !== self && alive === true && !paused && role !== 'learner',
+  ).length;
   if (others > voters.length / 2) return null;
   return `without this node, only ${others} of ${voters.length} members could vote, which is not a majority`;
 }

@@ -16,10 +16,10 @@ export interface StatusFlags extends AdminFlags {
 export const memberColumns = ['node', 'role', 'peer address', 'entries', 'behind', 'alive'] as const;
 
 export function memberRow(
-  { id, role, address, matchIndex, lagEntries, lagSeconds, alive }: ClusterMemberStatus,
+  { id, role, address, matchIndex, lagEntries, lagSeconds, alive, paused }: ClusterMemberStatus,
   remark = '',
 ): readonly string[] {
-  const aliveText = alive === null ? '–' : alive ? 'yes' : 'NO';
+  const aliveText = alive === null ? '–' : !alive ? 'NO' : paused ? 'PAUSED' : 'yes';
   const lag = `${lagEntries ?? '–'}${lagSeconds === undefined ? '' : ` (${lagSeconds.toFixed(1)} s)`}`;
   return [id, role + remark, address, String(matchIndex ?? '–'), lag, aliveText];
 }

@@ -201,8 +201,7 @@ export const openAccess: AccessControl = {
   },
 };
 
-const privateRemedy =
-  '; use another name, or ask an administrator to delete the subscription, or to grant `read` in an entry that names it';
+const privateRemedy = '; use another name, or get `read` for this one';
 
 /** Describes the missing permission, to follow the name of the action. `asked`: the requested destination. */
 export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | null, denial: Denial): string {

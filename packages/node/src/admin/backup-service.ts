@@ -4,7 +4,7 @@ import type { NodeId, Timer, Clock, LogPosition } from '@lockstep/kernel';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
 import { Replica } from '@lockstep/core';
-import { LiveSet } from '@lockstep/raft-log';
+import { followsLog, LiveSet } from '@lockstep/raft-log';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { exportBlocks } from '../export/export-blocks.ts';
 import { StateWriter } from '../export/saved-state.ts';
@@ -73,7 +73,7 @@ export class BackupService {
 
   #bestOtherVoter(): NodeId | null {
     const { node, members } = this.#ports;
-    const voters = members().filter(({ id, part, alive }) => id !== node && part === 'voter' && alive);
+    const voters = members().filter((one) => one.id !== node && one.part === 'voter' && followsLog(one));
     const [best] = voters.toSorted((a, b) => (a.lag ?? Infinity) - (b.lag ?? Infinity));
     return best?.id ?? null;
   }

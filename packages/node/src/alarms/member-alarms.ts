@@ -1,5 +1,6 @@
 import type { MasterWait } from '@lockstep/api';
 import type { NodeId } from '@lockstep/kernel';
+import { followsLog } from '@lockstep/raft-log';
 import type { LogMemberStatus, RemovedEntries } from '@lockstep/raft-log';
 
 import { formatQuantity, formatList, formatDuration } from '../explain/wording.ts';
@@ -96,7 +97,7 @@ function availabilityAlarms({
   }
   if (!isMaster) return [];
   const risk = describeRisk(node, members);
-  return members.flatMap(({ id, part, alive, lag, connectionProblem }): readonly AlarmCondition[] => {
+  return members.flatMap(({ id, part, alive, isBehind, lag, connectionProblem }): readonly AlarmCondition[] => {
     if (id === node || part === 'standby') return [];
     if (!alive) {
       const isDistrust = connectionProblem?.isDistrust === true;
@@ -106,7 +107,8 @@ function availabilityAlarms({
         : 'start it, or repair the network between them; if it never returns, remove it with `lockstep members remove`';
       return [{ code: 'member-down', severity: 'warning', about: id, reason, remedy, afterMs: downMs }];
     }
-    if (lag === null || lag < behindEntries) return [];
+    // A paused member raises `disk-full` itself.
+    if (lag === null || lag < behindEntries || isBehind === true) return [];
     const reason = `node ${id} is ${formatQuantity(lag, 'log entry', 'log entries')} behind the master`;
     const remedy =
       'if the number does not fall, its disk or network is too slow: compare them with those of the other nodes';
@@ -118,7 +120,9 @@ function availabilityAlarms({
 function describeRisk(node: NodeId, members: readonly LogMemberStatus[]): string {
   const { reached, missing, needed } = reachableVoters({ node, members });
   // A member that has lost its disk has no vote until it has caught up.
-  const voting = members.filter(({ id, standing }) => reached.includes(id) && standing !== 'abstaining').length;
+  const voting = members.filter(
+    (one) => reached.includes(one.id) && one.standing !== 'abstaining' && followsLog(one),
+  ).length;
   if (missing.length === 0 || voting > needed) return '';
   return `; only ${voting} of ${reached.length + missing.length} voters are left, so one more failure or restart stops the broker`;
 }

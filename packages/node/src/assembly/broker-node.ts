@@ -276,6 +276,10 @@ export class BrokerNode implements RunningNode {
     });
   }
 
+  get isBehind(): boolean {
+    return this.log.isBehind;
+  }
+
   logStatus(): ReturnType<RunningNode['logStatus']> {
     return this.log.status;
   }

@@ -125,7 +125,7 @@ function memberUsersOf({ options, log, requests, master, appliedSettings, knownU
     requests,
     members: () => log.status.members,
     hasUsers: () => access.hasUsers,
-    knowsSettings: () => appliedSettings.isKnown,
+    knowsSettings: () => appliedSettings.isKnown && !log.isBehind,
     hasMaster: () => master() !== null,
     changed: () => access.membersChanged(),
   });

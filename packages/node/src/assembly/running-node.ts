@@ -38,6 +38,8 @@ export interface RunningNode {
   status(): NodeStatus;
   /** The replicated log's own status, for diagnostics. */
   logStatus(): ReplicatedLogStatus;
+  /** See `LogMemberStatus.isBehind`. */
+  readonly isBehind: boolean;
   queues(): readonly QueueStatus[];
   readonly services: OperatorServices;
   /** The revision of the broker's settings that is in force at this node. */

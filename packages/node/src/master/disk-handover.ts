@@ -1,4 +1,5 @@
 import type { Clock, Logger, NodeId, Timer } from '@lockstep/kernel';
+import { followsLog } from '@lockstep/raft-log';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { AskingNode } from '../requests/node-requests.ts';
@@ -83,7 +84,7 @@ export class DiskHandover {
   async #askOthers(): Promise<ReadonlyMap<NodeId, string | undefined>> {
     const { node, members, requests } = this.#ports;
     const others = members()
-      .filter(({ id, part, alive }) => id !== node && part === 'voter' && alive === true)
+      .filter((one) => one.id !== node && one.part === 'voter' && followsLog(one))
       .toSorted((a, b) => (a.lag ?? Infinity) - (b.lag ?? Infinity));
     const answers = await Promise.all(
       others.map(async ({ id }) => [id, (await requests.diskPressure.ask(id)).reply?.pressure] as const),

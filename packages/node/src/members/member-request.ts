@@ -1,5 +1,6 @@
 import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address, NodeId } from '@lockstep/kernel';
+import { followsLog } from '@lockstep/raft-log';
 import type {
   LogMemberStatus,
   MemberChangeResult,
@@ -92,7 +93,7 @@ export function withRemovalAdvice(
 ): MemberChangeResult {
   if (result.done || (result.why !== 'refused' && result.why !== 'busy')) return result;
   if (change.type !== 'remove' || change.others !== undefined) return result;
-  const down = members.filter(({ part, alive }) => part === 'voter' && !alive).map(({ id }) => id);
+  const down = members.filter((one) => one.part === 'voter' && !followsLog(one)).map(({ id }) => id);
   const leaving = withSurplusWitnesses(down, members);
   if (leaving.length === down.length || !leaving.includes(change.id)) return result;
   const advice = `add another node first, or go on with fewer copies: \`lockstep members remove ${leaving.join(' ')}\``;

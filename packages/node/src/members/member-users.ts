@@ -31,7 +31,7 @@ export interface MemberUsersPorts extends AskingNode {
   readonly known: readonly NodeId[] | null;
   /** Whether this node's configuration has users. */
   readonly hasUsers: () => boolean;
-  /** False on a new node: the broker's settings may still bring it users. */
+  /** False on a new or paused node: the broker's settings may still bring it users. */
   readonly knowsSettings: () => boolean;
   /** Whether this node knows a master. Without one it serves no clients. */
   readonly hasMaster: () => boolean;

@@ -126,7 +126,7 @@ export function memberStatus(member: LogMemberStatus, master: NodeId | null): Cl
   const isUnknown = alive === false && member.matchIndex === 0;
   const [matchIndex, lagEntries] = isUnknown ? [null, null] : [member.matchIndex, member.lag];
   const lag = member.lagMs === undefined ? {} : { lagSeconds: member.lagMs / 1000 };
-  return { id, address, role, matchIndex, lagEntries, ...lag, alive };
+  return { id, address, role, matchIndex, lagEntries, ...lag, alive, ...(member.isBehind && { paused: true }) };
 }
 
 /** Adds the member's role in the cluster and its obstacle, if any. */
@@ -190,13 +190,13 @@ export function readiness(
       'this node is no longer a member of the broker; its alarm `removed` says whether it has messages that the others lack, and how it can rejoin',
     );
   }
+  if (log.isPaused === true) return no('the disk of this node is full: see its alarm `disk-full`');
   const refusal = access?.refusesClients(listeners?.some(({ anonymous }) => anonymous) === true) ?? null;
   if (refusal !== null) return no(refusal);
   if (leadership?.role === 'leader') {
     if (log.leading) return knowsSettings ? { ready: true, reason: 'master' } : no(unknownSettings);
     return no('this node was elected master but has not heard from a majority of the members recently');
   }
-  if (log.isPaused === true) return no('the disk of this node is full: see its alarm `disk-full`');
   const { leader } = log.raft;
   if (leader === null) return no(whyNoMaster(log, waiting?.forMs ?? null));
   if (ownMemberRole(log) === 'witness') {

@@ -246,6 +246,11 @@ export interface MemberStatus {
   readonly reachable: boolean;
   /** It is reachable and, on the leader, has replied recently. */
   readonly alive: boolean;
+  /**
+   * It has paused because its disk is full, and has not caught up since. It answers and votes, but its state is
+   * outdated, and it helps to commit nothing. Only the member itself and the leader know this.
+   */
+  readonly isBehind?: true;
   /** `abstaining`: it has no vote until it has caught up. Null when this node does not know. */
   readonly standing: Standing | null;
   /** The last entry that it is known to have on disk; null when this node does not know. */

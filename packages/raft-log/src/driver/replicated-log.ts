@@ -192,6 +192,11 @@ export class ReplicatedLog {
     return this.#context.leading;
   }
 
+  /** See `MemberStatus.isBehind`. */
+  get isBehind(): boolean {
+    return this.#loop?.room.isBehind === true;
+  }
+
   /** See `ReplicatedLogStatus.isPaused`. */
   get isPaused(): boolean {
     return this.#loop?.room.isPaused === true;

@@ -321,6 +321,9 @@ function withStored(settings: NodeSettings, stored: SettingsDocument | null): No
 export function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): LogProgress {
   if (node === null) return { isWitness, contact: 'no-master', knowsSettings: hasStored };
   const { isKnown: knowsSettings, isCaughtUp } = node.appliedSettings;
+  // Without a master, a paused node is like a restarted one: an operator may need it for a takeover.
+  if (node.isBehind && !isWitness)
+    return { isWitness, contact: node.logStatus().raft?.leader ? 'paused' : 'no-master', knowsSettings };
   if (isCaughtUp && !isWitness) return { isWitness, contact: 'caught-up', knowsSettings };
   if (node.logStatus().raft === null) return { isWitness, contact: 'no-broker', knowsSettings };
   if (node.status().master === null) return { isWitness, contact: 'no-master', knowsSettings };

@@ -31,14 +31,22 @@ export class FollowerRoom {
   #addedBytes = 0;
   #pause: Pause = { wantedBytes: 0, lastIndex: 0 };
   #askedAtMs = -Infinity;
+  /** The leader's commit index in the last append that was dropped. */
+  #missedIndex = 0;
 
   constructor(context: DriverContext, askForSnapshot: (leader: NodeId) => void) {
     this.#context = context;
     this.#askForSnapshot = askForSnapshot;
   }
 
-  /** Whether the follower may take an append with these entries. If so, they count as written. */
-  admit(entries: readonly Entry[]): boolean {
+  /** True while the follower is paused, and then until it has applied what it has missed. */
+  get isBehind(): boolean {
+    return this.isPaused || this.#context.appliedIndex < this.#missedIndex;
+  }
+
+  /** Whether the follower may take the append. If so, its entries count as written. */
+  admit({ entries, commitIndex }: { readonly entries: readonly Entry[]; readonly commitIndex: number }): boolean {
+    if (this.isPaused) this.#missedIndex = commitIndex;
     if (this.isPaused) return false;
     const { diskLimits, storage } = this.#context;
     const { room } = diskLimits;

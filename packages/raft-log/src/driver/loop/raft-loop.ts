@@ -65,6 +65,7 @@ export class RaftLoop {
     this.room = new FollowerRoom(context, (leader) => {
       if (!this.snapshots.isWitness) cluster.requests.askForSnapshot(leader);
     });
+    cluster.membership.isOwnLogBehind = () => this.room.isBehind;
     this.snapshots = new Snapshots(context, raft, this.room);
     cluster.requests.onSnapshotWanted = (peer, lastIndex) => void this.snapshots.sendFresh(peer, lastIndex);
     this.proposalDelay = new ProposalDelay(context, raft);
@@ -81,7 +82,7 @@ export class RaftLoop {
     }
     if (message.type === 'appendReply') this.#replicationTimes.noteReply(message);
     else if (message.type !== 'append') this.#cluster.electionLogger.observe(message);
-    else if (!this.room.admit(message.entries)) return;
+    else if (!this.room.admit(message)) return;
     this.#context.input({ type: 'receive', message });
   }
 
@@ -249,7 +250,7 @@ export class RaftLoop {
     const leading = isReady && !context.isBelowFloor;
     // The state of a paused follower stands still, so the node behaves like one that is cut off. So does a follower
     // until its log has a feature level at which it can serve.
-    const isCutOff = isFenced || (role !== 'leader' && (this.room.isPaused || context.isBelowFloor));
+    const isCutOff = isFenced || (role !== 'leader' && (this.room.isBehind || context.isBelowFloor));
     const leader = isCutOff ? null : raft.leader;
     if (before.leading === leading && before.role === role && before.leader === leader && before.term === term) return;
     this.#leadership = { leading, role, leader, term };

@@ -36,6 +36,8 @@ interface RemovalRefusal {
 
 /** Tracks the state of the members, notices the removal of this node, and raises the feature level. */
 export class MembershipDriver {
+  /** See `FollowerRoom.isBehind`. */
+  isOwnLogBehind: () => boolean = () => false;
   readonly #context: DriverContext;
   readonly #standbyLagMs: (member: NodeId) => number | null;
   /** Feature levels of recently connected nodes, including refused ones. */
@@ -50,6 +52,8 @@ export class MembershipDriver {
   readonly #refusals = new Map<NodeId, RemovalRefusal>();
   /** Members that run as two processes. */
   readonly #duplicates = new Map<NodeId, { readonly text: string; readonly seenAtMs: number }>();
+  /** The end of the leader's log when each member last said that it has paused. */
+  readonly #missedIndexes = new Map<NodeId, number>();
   readonly #removalListeners: ((removed: boolean) => void)[] = [];
   #reportedRemoved = false;
   #hasWarnedOfHold = false;
@@ -69,6 +73,11 @@ export class MembershipDriver {
     return this.#context.members.members.map(({ id }) => id).filter((id) => this.holding.has(id));
   }
 
+  /** On the leader: the member says that it has paused. It repeats that for as long as the pause lasts. */
+  notePause(member: NodeId): void {
+    this.#missedIndexes.set(member, this.#context.storage.lastIndex);
+  }
+
   /** The members' states as far as this node knows them; the leader knows most. */
   get statuses(): readonly MemberStatus[] {
     const context = this.#context;
@@ -77,7 +86,8 @@ export class MembershipDriver {
       if (member.id === context.options.node) {
         const lag = raft?.role === 'leader' ? 0 : null;
         const standing = raft?.standing ?? null;
-        return { ...member, reachable: true, alive: true, standing, matchIndex: raft?.persistedIndex ?? 0, lag };
+        const own = { ...member, reachable: true, alive: true, standing, matchIndex: raft?.persistedIndex ?? 0, lag };
+        return this.isOwnLogBehind() ? { ...own, isBehind: true } : own;
       }
       const obstacle = this.obstacle(member.id);
       const problem = obstacle === null ? {} : { obstacle };
@@ -85,7 +95,9 @@ export class MembershipDriver {
       const lag = lagMs === null ? {} : { lagMs };
       const connectionProblem = context.transport?.findProblem(member.id) ?? null;
       const progress = peerStatus(member.id, raft, context.isReachable(member.id));
-      return { ...member, ...progress, ...problem, ...lag, ...(connectionProblem && { connectionProblem }) };
+      const isBehind = (progress.matchIndex ?? Infinity) < (this.#missedIndexes.get(member.id) ?? 0);
+      const status = { ...member, ...progress, ...problem, ...lag, ...(connectionProblem && { connectionProblem }) };
+      return isBehind && progress.alive ? { ...status, isBehind } : status;
     });
     if (this.#duplicates.size === 0) return statuses;
     return statuses.map((status) => {
@@ -233,6 +245,11 @@ export class MembershipDriver {
     }
     return true;
   }
+}
+
+/** Whether the member takes the log's entries, as far as the node with this status knows. */
+export function followsLog({ alive, isBehind }: Pick<MemberStatus, 'alive' | 'isBehind'>): boolean {
+  return alive && isBehind !== true;
 }
 
 function peerStatus(id: NodeId, raft: RaftStatus | null, reachable: boolean): Omit<MemberStatus, keyof KnownMember> {

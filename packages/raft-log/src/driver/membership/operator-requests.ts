@@ -20,6 +20,7 @@ import type { DriverContext } from '../context.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { ApplicationQuestions } from './application-questions.ts';
 import type { MemberQuestions } from './application-questions.ts';
+import { followsLog } from './membership-driver.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import { PeerRequests } from './peer-requests.ts';
 import type { RequestMessage } from '../peers/messages.ts';
@@ -257,6 +258,7 @@ export class OperatorRequests {
     if (type === 'own') return this.questions.serve({ type, question, leader: leader === true });
     if (!this.#leads) return noLeader;
     if (type === 'snapshot' && isNodeId(to) && isCount(lastIndex)) {
+      this.#membership.notePause(to);
       this.onSnapshotWanted(to, lastIndex);
       return true;
     }
@@ -268,7 +270,7 @@ export class OperatorRequests {
   async #changeHere(change: MembershipChange): Promise<MemberChangeResult> {
     const { clock, raft } = this.#context;
     if (this.#context.isBelowFloor) return noLeader;
-    const refused = this.#refuseIfHindered(change);
+    const refused = this.#refuseIfHindered(change) ?? this.#refuseIfPausedAreNeeded(change);
     if (refused !== null) return refused;
     const startedMs = clock.monotonicMs();
     for (;;) {
@@ -293,15 +295,37 @@ export class OperatorRequests {
     return null;
   }
 
+  /** Raft counts a paused member as able to decide, because it answers. But the change could never be committed. */
+  #refuseIfPausedAreNeeded({
+    add = [],
+    promote = [],
+    remove = [],
+    demote = [],
+  }: MembershipChange): MemberChangeResult | null {
+    const leaving = [...remove, ...demote];
+    const staying = this.#membership.statuses.filter(
+      ({ id, part }) => (part === 'voter' || part === 'witness') && !leaving.includes(id),
+    );
+    const paused = staying.find(({ isBehind }) => isBehind === true);
+    const joining = promote.length + add.filter(({ role }) => role === 'voter').length;
+    const hasMajority = 2 * (staying.filter(followsLog).length + joining) > staying.length + joining;
+    if (paused === undefined || leaving.length === 0 || hasMajority) return null;
+    return refusal(
+      `the majority would need node ${paused.id}, whose disk is full: make room there, or remove it first`,
+    );
+  }
+
   async #transferHere(to: NodeId | null): Promise<MemberChangeResult> {
     const { node } = this.#context.options;
     if (to === node) return { done: true };
     const candidates = this.#membership.statuses.filter(
-      ({ id, part, alive }) => id !== node && part === 'voter' && alive !== false,
+      (one) => one.id !== node && one.part === 'voter' && followsLog(one),
     );
     if (to !== null && !candidates.some(({ id }) => id === to)) {
       const known = this.#membership.statuses.some(({ id }) => id === to);
-      return refusal(known ? `node ${to} can't be master now: it has no vote, or it is down` : `${to} is not a member`);
+      return refusal(
+        known ? `node ${to} can't be master now: it has no vote, or it is down or paused` : `${to} is not a member`,
+      );
     }
     if (candidates.length === 0) return refusal('there is no other member that could be master now');
     if (await this.#transfer(to)) return { done: true };

@@ -1,4 +1,5 @@
 /** A follower whose disk is smaller than the backlog. */
+import type { NodeId } from '@lockstep/kernel';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -36,10 +37,18 @@ for (let seed = 1; seed <= (isShortRun ? 1 : 15); seed++) {
       cluster.start('c');
     }
 
+    const leader = cluster.member(await cluster.untilLed()).log!;
+    const isBehind = (): boolean => leader.status.members.some(({ id, isBehind }) => id === 'c' && isBehind === true);
+    t.ok(await cluster.until(isBehind), 'the leader knows that c is behind');
+    const other = (leader.status.node === 'a' ? 'b' : 'a') as NodeId;
+    t.match(await leader.members.transfer('c' as NodeId), { why: 'refused', reason: /paused/ });
+    t.match(await leader.members.change({ remove: [other] }), { why: 'refused', reason: /would need node c/ });
+
     // Survivors in most files make compaction necessary.
     for (const position of positions) if (!random.chance(0.15)) await cluster.commit(`drop ${position}`);
     await cluster.commit('last');
     t.ok(await cluster.until(() => cluster.texts('c').includes('last') && !isPaused(), 120_000), 'c returns');
+    t.ok(await cluster.until(() => !isBehind() && !cluster.member('c').log!.isBehind), 'c is no longer behind');
     t.equal(cluster.member('c').log?.status.raft?.standing, 'voter');
   });
 }
