@@ -65,6 +65,46 @@ t.test('after `lockstep recover` of a log without its end, links go on and no me
   t.equal(await (await way.consumer('near', {}, '/queue/kept')).bodiesUpTo('recovered'), 'first recovered');
 });
 
+t.test(
+  'the topic messages that an old copy has confirmed arrive after the restore that its link advises',
+  async (t) => {
+    const { network, branch, near: node, way } = await startLinked(t);
+    const subscriber = await way.consumer('far', { 'x-queue-name': 'kept', 'auto-delete': 'false' }, '/topic/t');
+    const consumer = await way.consumer('far');
+    await (await way.connect('near')).send(way.queue, 'first');
+    await consumer.next();
+    const publish = async (round: string): Promise<readonly string[]> => {
+      const producer = await way.connect('near');
+      const bodies = Array.from({ length: 20 }, (_, i) => `${round}${i}`);
+      for (const body of bodies) await producer.send('/topic/t', body);
+      await producer.leave();
+      return bodies;
+    };
+    await branch.kill(node);
+    cpSync(node.data, `${node.data}-old`, { recursive: true });
+    branch.revive(node);
+    await network.linked('branch');
+    const original = await publish('a');
+    await subscriber.bodiesUpTo('a19');
+    await branch.kill(node);
+    rmSync(node.data, { recursive: true });
+    cpSync(`${node.data}-old`, node.data, { recursive: true });
+    branch.revive(node);
+    await until(
+      'the advice',
+      async () => (await network.links('branch'))[0]?.lastError?.reason.includes('restore') === true,
+    );
+    const ofCopy = await publish('b');
+    await branch.kill(node, 'SIGTERM');
+    t.match(await lockstep('restore', node.data, '--yes'), { code: 0 });
+    branch.revive(node);
+    await network.linked('branch');
+    await (await way.connect('near')).send('/topic/t', 'last');
+    t.equal(await subscriber.bodiesUpTo('last'), [...original, ...ofCopy, 'last'].join(' '));
+    t.equal(subscriber.messages.at(-2)!.headers['redelivered'], 'true');
+  },
+);
+
 /** Changes one byte of the text in each file. */
 function damage(data: string, body: string): void {
   for (const entry of readdirSync(data, { recursive: true, withFileTypes: true })) {

@@ -10,11 +10,6 @@ export interface RecoveryLosses extends LogLosses {
   readonly mayHideDeliveries?: boolean;
   /** See `LinkRecovery.broker`. */
   readonly broker?: string;
-  /**
-   * The data may be a copy, such as a backup, that was restored before. The broker of that earlier restore may have
-   * used the same positions for different messages.
-   */
-  readonly mayBeCopy?: boolean;
   /** For a snapshot that includes uncommitted entries: the last entry that is known to be committed. */
   readonly committedIndex?: number;
   /** For such a snapshot: see `toUncommitted`. */

@@ -21,6 +21,11 @@ export interface LogLosses {
   readonly records: ReadonlySet<number>;
   /** Positions of lost entries that are known to be messages. */
   readonly messages?: ReadonlySet<number>;
+  /**
+   * The data may be a copy, such as a backup, that was restored or started before. The original and the copy may then
+   * have used the same positions, and the same numbers on links, for different messages.
+   */
+  readonly mayBeCopy?: boolean;
 }
 
 /** An entry that binds messages: `bind`, `bindExclusive` or `bindTopic`. */
@@ -168,7 +173,7 @@ export class LinkRecovery {
    * already. Those brokers have also seen numbers that the repaired state would assign again, so this broker takes a
    * later incarnation.
    */
-  finish(nowMs: number, { isEndLost, records, messages }: LogLosses): void {
+  finish(nowMs: number, { isEndLost, records, messages, mayBeCopy }: LogLosses): void {
     const { links, applied } = this.#state;
     for (const position of messages ?? []) this.#unknown.delete(position);
     if (links.hasLinked || this.#hasLinkEntries) {
@@ -190,6 +195,7 @@ export class LinkRecovery {
       for (const position of records) this.#dropForward(position);
       const { broker, incarnation } = links.self;
       links.setIdentity({ broker, incarnation: nextIncarnation(incarnation, nowMs) });
+      if (mayBeCopy === true) this.#renumberOwn();
     }
     this.#deactivate();
   }
@@ -212,6 +218,22 @@ export class LinkRecovery {
     // messages have just been marked, so its registrations can go.
     for (const sequence of proposalSequences.byNode.values())
       if (sequence.run === '') sequence.registrations = new Set();
+  }
+
+  /**
+   * Numbers the waiting topic messages that were published here anew, under the new incarnation. A receiver would drop
+   * them if the original has used their numbers. It may now get some twice, which `isRenumbered` marks.
+   */
+  #renumberOwn(): void {
+    const { links, messages } = this.#state;
+    links.numberOffset = renumberedFrom;
+    for (const { position, topic, path, to } of listForwards(this.#state)) {
+      if (path.length > 0) continue;
+      const brokers = to.map(([broker]) => broker);
+      const copy = takeForward(this.#state, position, brokers)!;
+      addForward(this.#state, { ...copy, ...links.assignNumbers(topic, brokers) }, 'returned');
+      messages.releaseShared(position, copy.size);
+    }
   }
 
   #deactivate(): void {
