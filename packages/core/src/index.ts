@@ -324,3 +324,5 @@ export { isWithin } from './model/due-period.ts';
 export type { DelaySelection, DuePeriod, ScheduleSelection } from './model/due-period.ts';
 export type { NamedFigures, StatisticsSource } from './port/statistics-source.ts';
 export { gapTopicsMax } from './master/links/protocol/messages.ts';
+export { datedExpiryBit } from './model/dated-expiry.ts';
+export { withLocalExpiry, withTimeLeft } from './links/forwarded-message.ts';

@@ -26,6 +26,8 @@ const topics = ['/topic/t.1', '/topic/t.2', '/topic/u'];
 /** The messages of this topic expire sooner than most faults end. */
 const briefTopic = '/topic/t.brief';
 const lifetimesMs = ['100', '1000'];
+/** Longer than any run, and shorter than the differences between the brokers' clocks. */
+const longLifetimeMs = '3600000';
 const specialTopics = [privateTopic, briefTopic];
 const subscribedNames = ['/topic/t.1', '/topic/t.>', '/topic/u', '/topic/>'];
 const colours = ['red', 'blue'];
@@ -172,6 +174,7 @@ export class NetworkWorkload {
         ['colour', colours[numberOf(id) % colours.length]!],
         ...(describe(id).hasDuplicateId ? [duplicateIdHeader(id)] : []),
         ...(describe(id).destination === briefTopic ? [['expiration', lifetimesMs[numberOf(id) % 2]!] as const] : []),
+        ...(numberOf(id) % 5 === 0 ? [['ttl', longLifetimeMs] as const] : []),
         ...(describe(id).isPersistent ? [] : [['persistent', 'false'] as const]),
       ],
       history: {

@@ -59,6 +59,9 @@ export async function runNetwork(options: NetworkOptions): Promise<SeedReport> {
   }
 }
 
+/** The clocks of a broker's nodes agree, but those of its neighbours differ. */
+const clockOffsetsMs = [0, 7_200_000, -7_200_000];
+
 class NetworkRun {
   readonly history: NetworkHistory;
   readonly #world: SimWorld;
@@ -84,6 +87,8 @@ class NetworkRun {
       (id) => new SimBroker(id, { world, scenario, watch, log: nodeLog }),
     );
     this.#brokers = brokers;
+    for (const [i, { cluster }] of brokers.entries())
+      for (const { host } of cluster.nodes) host.clock.jump(clockOffsetsMs[(seed + i) % clockOffsetsMs.length]!);
     for (const { cluster } of brokers)
       for (const node of cluster.nodes)
         simulation.schedule(random.between(0, 300), 'start', null, () => cluster.start(node));

@@ -10,6 +10,7 @@
  */
 import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
+import { datedExpiryBit } from '../model/dated-expiry.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { RemoteQueue } from '../model/destinations/remote-queue.ts';
 import type { DeadLetter } from '../model/effects.ts';
@@ -92,7 +93,7 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly destination: string;
   /** When the first broker accepted the message, by its wall clock, in milliseconds since the epoch. */
   readonly timestampMs: number;
-  /** A byte of the wire protocol's own, such as the STOMP version of `headerBlock`. `core` only passes it on. */
+  /** A byte of the wire protocol's own, such as the STOMP version of `headerBlock`. `core` reads only `datedExpiryBit`. */
   readonly envelope: number;
   /** The sender's header lines, as the first broker received them. */
   readonly headerBlock: Uint8Array;
@@ -121,10 +122,28 @@ export interface ForwardedMessage extends DeliveryHistory {
    * those of its link and destination. No consumer and no further broker gets it.
    */
   readonly fetchedId?: string | undefined;
+  /** Only on the wire: the time that is left until a dated expiry. Brokers up to 0.11.0 neither send nor read it. */
+  readonly leftMs?: number | undefined;
 }
 
 export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: number): MessageAttributes | null {
   return attributes === null || attributes.expiresAtMs === expiresAtMs ? attributes : { ...attributes, expiresAtMs };
+}
+
+/** Returns a message with `datedExpiryBit` as it is sent. `nowMs`: the sending broker's time. */
+export function withTimeLeft(message: ForwardedMessage, nowMs: number): ForwardedMessage {
+  const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
+  return expiresAtMs === 0 ? message : { ...message, leftMs: Math.max(0, Math.ceil(expiresAtMs - nowMs)) };
+}
+
+/**
+ * Dates the expiry of a received message with `datedExpiryBit` by this broker's time. Without `leftMs`, the expiry stays
+ * another broker's time, and so loses the mark.
+ */
+export function withLocalExpiry({ leftMs, ...message }: ForwardedMessage, nowMs: number): ForwardedMessage {
+  if (leftMs === undefined) return { ...message, envelope: message.envelope & ~datedExpiryBit };
+  const expiresAtMs = Math.min(Math.floor(nowMs) + leftMs, Number.MAX_SAFE_INTEGER);
+  return { ...message, attributes: withExpiry(message.attributes, expiresAtMs) };
 }
 
 /**

@@ -129,6 +129,7 @@ export class Bridge<M extends BridgedMessage> {
       case 'gap':
       case 'ended':
       case 'located':
+      case 'time':
         break;
     }
   }

@@ -22,6 +22,7 @@
  *   replies are `progress` and `ended`.
  * - `taken`: the receiver has stored all numbers `upTo` one, except the `refused` ones.
  * - `gap`: a broker may have missed messages of these topics. Only a side whose hello has `takesGaps` gets it.
+ * - `time`: the sender's time. Only a side whose hello has `takesTimes` gets it.
  * - `locate` and `located`: the sender asks which id the message with some number has at the receiver.
  *
  * A broker's *incarnation* is a number that rises when it loses data. `laterIncarnation` tells the receiver that the
@@ -309,6 +310,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         takes: readBoolean(fields['takes']),
         ...(Object.keys(abilities).every((name) => fields[name] === true) ? {} : { isTooOld: true }),
         ...(fields['takesGaps'] === true ? { takesGaps: true } : {}),
+        ...(fields['takesTimes'] === true ? { takesTimes: true } : {}),
         ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
@@ -340,6 +342,8 @@ function readMessage(fields: Fields): ControlMessage | null {
       return { type, series: readSeries(fields['series']), progress: readProgress(fields['progress']) };
     case 'gap':
       return readGap(fields);
+    case 'time':
+      return { type, timeMs: readNatural(fields['timeMs']), behindMs: readNatural(fields['behindMs']) };
     case 'locate':
       return { type, series: readSeries(fields['series']), number: readNatural(fields['number']) };
     case 'located': {

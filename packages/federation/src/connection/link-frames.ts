@@ -23,6 +23,7 @@
  *   escaped.
  * - `lockstep-attributes`: what the first broker has parsed from these headers, such as the expiry time, in
  *   hexadecimal.
+ * - `lockstep-time-left`: the milliseconds until that expiry, if a broker has dated it, and not the sender.
  * - `lockstep-home`: the broker and queue from which a dead letter comes, if only that broker has such a queue.
  * - `lockstep-home-topic`: the topic to which that dead letter was sent, if any.
  * - `lockstep-timestamp`: when the first broker accepted the message, in milliseconds since the epoch.
@@ -33,7 +34,7 @@
  * as bytes. *Credit* is the number of queue messages that the receiver allows. The *incarnation* rises when the sender
  * loses data. A new header of the link must begin with `lockstep-`, or the reader takes it for one of the client's.
  */
-import { decodeAttributes, encodeAttributes } from '@lockstep/core';
+import { datedExpiryBit, decodeAttributes, encodeAttributes } from '@lockstep/core';
 import type {
   DeadLetter,
   DeadLetterHome,
@@ -157,6 +158,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   if (origin !== '') writer.header('lockstep-origin', origin);
   if (to.length > 0) writer.header('lockstep-to', to.map(([broker, number]) => `${broker} ${number}`).join(','));
   if (attributes !== null) writer.header('lockstep-attributes', encodeAttributes(attributes).toHex());
+  if (carried.leftMs !== undefined) writer.number('lockstep-time-left', carried.leftMs);
   if (home) writer.header('lockstep-home', `${home.broker} ${home.queue}`);
   if (home?.topic) writer.header('lockstep-home-topic', home.topic);
   // A client cannot fake these two headers, because it can't send `dead-letter-reason`.
@@ -218,7 +220,7 @@ function readCarried(frame: Frame): ForwardedMessage | null {
   const origin = steady.origin.read(frame) ?? '';
   const { headerBlock, deadLetter } = readSendersHeaders(frame);
   const deliveries = frame.naturalNumber('lockstep-deliveries') ?? 0;
-  return {
+  const message = {
     destination,
     timestampMs,
     envelope,
@@ -233,6 +235,8 @@ function readCarried(frame: Frame): ForwardedMessage | null {
     deadLetter,
     home: deadLetter === null ? null : readHome(frame),
   };
+  const leftMs = (envelope & datedExpiryBit) === 0 ? null : frame.naturalNumber('lockstep-time-left');
+  return leftMs === null ? message : { ...message, leftMs };
 }
 
 function readHome(frame: Frame): DeadLetterHome | null {

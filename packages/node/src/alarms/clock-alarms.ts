@@ -1,6 +1,7 @@
 import type { Clock } from '@lockstep/kernel';
 
 import { formatDuration } from '../explain/wording.ts';
+import type { TimeDifference } from '../links/link-clocks.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** Changes below this are the small steps by which NTP adjusts a clock. */
@@ -12,6 +13,8 @@ const alarmMs = 600_000;
  * by a tenth of the elapsed time.
  */
 const differenceMaxMs = 60_000;
+/** Allowed difference between the times of linked brokers. Requests often have lifetimes of a few seconds. */
+const linkedDifferenceMaxMs = 5000;
 
 /**
  * Reports a large difference between the node's clock and the broker's time. `aheadMs` is positive if the broker's time
@@ -30,6 +33,20 @@ export function clockDifferenceAlarms(aheadMs: number): readonly AlarmCondition[
         "correct this machine's clock with NTP; if it is right, correct the broker's time with `lockstep clocks set`",
     },
   ];
+}
+
+/** Reports the linked brokers whose times differ from this one's. */
+export function linkedClockAlarms(differences: readonly TimeDifference[]): readonly AlarmCondition[] {
+  return differences
+    .filter(({ aheadMs }) => Math.abs(aheadMs) >= linkedDifferenceMaxMs)
+    .map(({ link, broker, aheadMs }) => ({
+      code: 'clock-differs',
+      severity: 'warning',
+      about: link,
+      reason: `the time of broker ${broker} is ${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} this broker's, so messages with \`expires\` expire too early or too late after link ${link}`,
+      remedy:
+        'compare `lockstep clocks` at both brokers; correct the wrong clocks with NTP, and then run `lockstep clocks set` there',
+    }));
 }
 
 /** Detects jumps of the machine's clock. */

@@ -207,6 +207,7 @@ function renameAll(message: Message, rename: Rename): Message {
     case 'ended':
     case 'locate':
     case 'located':
+    case 'time':
       return message;
   }
 }

@@ -44,6 +44,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   // Spreads large announcements and lost connections of all links over turns of the event loop.
   const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
   const dial: LinkConnectorPorts['dial'] = (link, address, clientId) => dialLink(link, options, address, clientId);
+  const now = (): number => broker.master?.links?.now() ?? clock.wallMs();
   const keeper = createKeeper(node, dial);
   const connector = new LinkConnector({
     demandTurns,
@@ -55,7 +56,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     dial,
     keeper,
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
-    now: () => broker.master?.links?.now() ?? clock.wallMs(),
+    now,
     checksInvariants,
   });
   // Limits how often other brokers can make this one take a new *incarnation*, the number that shows a loss of data,
@@ -67,6 +68,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     demandTurns,
     demandBytesMax,
     logger,
+    now,
     open: (networkOptions, connections) => {
       const local = broker.master?.links ?? null;
       return (

@@ -19,12 +19,14 @@ import type {
   RemoteCapacity,
   SeriesId,
 } from '@lockstep/core';
-import { faultTexts } from '@lockstep/core';
+import { datedExpiryBit, faultTexts, withLocalExpiry, withTimeLeft } from '@lockstep/core';
 import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
 
 import { compareFilters, compareLinks, describeEndedLinks } from './link-changes.ts';
 import type { FilterChange } from './link-changes.ts';
+import { LinkClocks } from './link-clocks.ts';
+import type { TimeDifference } from './link-clocks.ts';
 import type { LinkConnector } from './link-connector.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
@@ -47,6 +49,8 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   /** This logical broker's id. */
   readonly broker: string;
   readonly logger: Logger;
+  /** The broker's time. */
+  readonly now: () => number;
   readonly isMaster: () => boolean;
   /**
    * Opens the links of this *mastership*, the period in which this node is the master. Null: the broker's identity is
@@ -113,6 +117,7 @@ export class NodeLinks implements ConnectionPort {
    * over a link only between `handleHello` and `handleDisconnect`.
    */
   readonly #locator: MessageLocator;
+  readonly #clocks: LinkClocks;
   /**
    * Null: this node is not the master, or its links are not open. `add` creates or replaces a link, `notify` gives it
    * an event, and `processTurn` does the work that is due. A link's `state` is `greeting` from its connection to the
@@ -168,6 +173,7 @@ export class NodeLinks implements ConnectionPort {
         this.#connections.get(link)?.flush();
       },
     });
+    this.#clocks = new LinkClocks(ports.clock, ports.now);
     this.#logger = new LinkLogger(ports.logger, ports.advise, (name) => this.#settings.has(name));
   }
 
@@ -206,6 +212,13 @@ export class NodeLinks implements ConnectionPort {
       ...one,
       destination: inHost(this.hostOf(one.link), one.destination),
     }));
+  }
+
+  /** See `LinkClocks.compare`. */
+  compareTimes(): readonly TimeDifference[] {
+    // A link's own hello must be its first message.
+    const open = new Set(this.details.filter(({ state }) => state === 'open').map(({ name }) => name));
+    return this.#clocks.compare([...this.#connections].filter(([name]) => open.has(name)));
   }
 
   /** The virtual host that the link serves here. */
@@ -420,9 +433,11 @@ export class NodeLinks implements ConnectionPort {
   }
 
   send(name: string, message: LinkMessage<ForwardedMessage>): void {
-    this.#connections
-      .get(name)
-      ?.send(message.type === 'hello' ? withRestrictions(message, this.#settings.get(name)) : message);
+    const connection = this.#connections.get(name);
+    if (message.type === 'hello') connection?.send(withRestrictions(message, this.#settings.get(name)));
+    else if ('message' in message && (message.message.envelope & datedExpiryBit) !== 0)
+      connection?.send({ ...message, message: withTimeLeft(message.message, this.#ports.now()) });
+    else connection?.send(message);
   }
 
   countUnsentBytes(name: string): number {
@@ -489,11 +504,15 @@ export class NodeLinks implements ConnectionPort {
     const name = this.#linkNameOf(connection);
     if (name === undefined) return;
     if (message.type === 'locate' || message.type === 'located') return this.#locator.handleMessage(name, message);
+    if (message.type === 'time') return this.#clocks.handleNotice(connection, message);
     if (message.type === 'hello') {
+      this.#clocks.handleHello(connection, message);
       this.#locator.handleHello(name);
       this.#logger.scheduleCheck();
     }
-    this.#links?.notify(name, { type: 'received', message });
+    const isDated = 'message' in message && (message.message.envelope & datedExpiryBit) !== 0;
+    const local = isDated ? { ...message, message: withLocalExpiry(message.message, this.#ports.now()) } : message;
+    this.#links?.notify(name, { type: 'received', message: local });
     this.#ports.wake();
   }
 
@@ -535,6 +554,7 @@ export class NodeLinks implements ConnectionPort {
       this.#incomingDirections.set(name, directions);
     }
     this.#attach(name, connection);
+    this.#clocks.handleHello(connection, hello);
     this.#locator.handleHello(name);
     this.#reportEvent(name, { type: 'received', message: hello });
   }

@@ -5,7 +5,7 @@ import type { Clock } from '@lockstep/kernel';
 import type { AlarmPolicies } from '../alarms/alarm-policy.ts';
 import { AlarmRegistry } from '../alarms/alarm-registry.ts';
 import { AlarmService } from '../alarms/alarm-service.ts';
-import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
+import { ClockAlarms, clockDifferenceAlarms, linkedClockAlarms } from '../alarms/clock-alarms.ts';
 import { createWaitingClientsCheck, stallAlarm, SubscriberAlarms } from '../alarms/client-alarms.ts';
 import { ConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { duplicateAlarms } from '../alarms/duplicate-alarms.ts';
@@ -154,6 +154,7 @@ function createAlarms(
       () => clocks.check(),
       () => users?.check() ?? [],
       () => clockDifferenceAlarms(broker.time.aheadMs),
+      () => linkedClockAlarms(nodeLinks.compareTimes()),
       ...(options.alarms?.finders ?? []),
     ],
   });

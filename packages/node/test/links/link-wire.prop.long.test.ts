@@ -78,6 +78,7 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     sends: fc.boolean(),
     takes: fc.boolean(),
     takesGaps: fc.constant(true as const),
+    takesTimes: fc.constant(true as const),
     networkTtl: fc.integer({ min: 1 }),
     bytesPerSecondMax: fc.integer({ min: 1 }),
     messageBytesMax: fc.integer({ min: 1 }),

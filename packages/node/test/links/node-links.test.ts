@@ -137,6 +137,7 @@ class Bench {
     const line = (message: string, _fields?: LogFields): void => void this.lines.push(message);
     this.links = new NodeLinks(settings, {
       checksInvariants: true,
+      now: () => 0,
       bridges: { admits: () => true, obstacles: [] },
       keeper: { begin() {}, end() {}, setLinks() {} },
       broker: 'paris',

@@ -1,4 +1,5 @@
 // The bits of a message's *envelope*. This byte is stored with the message, and says how its SEND was written.
+// The highest bit is `datedExpiryBit` of `core`.
 import type { StompVersion } from './escaping.ts';
 import type { Frame } from './frame.ts';
 

@@ -1,5 +1,6 @@
 import { encodeText, headroomBodyBytesMin } from '@lockstep/kernel';
 import { withTimestamp } from '../../model/attributes.ts';
+import { markIfDated } from '../../model/dated-expiry.ts';
 import { attributesBytesMax } from '../../model/commands/attributes.ts';
 import { writeStoredMessage } from '../../model/commands/encoder.ts';
 import { commandType } from '../../model/commands/format.ts';
@@ -256,7 +257,8 @@ export class ProposalSequence {
       if (copy === null || message !== copied) copy = copyMessage(message);
       copied = message;
       const attributes = withTimestamp(message.attributes, timestampMs, this.#timeToLiveOf(destination));
-      const stamped = attributes === copy.attributes ? copy : { ...copy, attributes };
+      const marked = attributes?.expiresAtMs ? markIfDated(copy, attributes) : copy;
+      const stamped = attributes === copy.attributes ? copy : { ...marked, attributes };
       return { from, sender, part, stored: 0, destination, timestampMs, message: stamped };
     });
   }
@@ -366,13 +368,14 @@ export class ProposalSequence {
     let attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
     if (attributes?.key?.action === 'remove')
       attributes = { ...attributes, key: { ...attributes.key, alwaysLeavesId: true } };
+    const marked = attributes?.expiresAtMs ? markIfDated(message, attributes) : message;
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;
     const isLarge = body.length >= headroomBodyBytesMin;
     const writtenBytes = isLarge ? headerBlock.length : size;
     const out = this.#arena.begin(messageHeadBytesMax + attributesBytesMax(attributes) + name.length + writtenBytes);
     writeSequencedHead(out, this.#epoch, ++this.#lastNumber, type);
-    writeStoredMessage(out, name, timestampMs, isLarge ? { ...message, body: noBody } : message, attributes);
+    writeStoredMessage(out, name, timestampMs, isLarge ? { ...marked, body: noBody } : marked, attributes);
     const bytes = isLarge ? this.#arena.endWithBody(body) : this.#arena.end();
     if (!this.#context.options.hasQueueLimits()) return this.#toProposal(bytes, session, null);
     for (const queue of splitComposite(destination)) addAmount(this.queueAmounts, queue, 1, size);

@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { persistentAttributes, withTimestamp } from '../../model/attributes.ts';
 import type { MessageAttributes } from '../../model/attributes.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { datedExpiryBit } from '../../model/dated-expiry.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
 import { writeScheduleRun, writeSchedulePostponement } from '../../model/commands/schedule.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
@@ -236,7 +237,14 @@ export class Schedules implements ConsumerNode {
     const destination =
       topic === null ? sentTo : (router.route(topic, message, '', mayRefuse) ?? encodeEmptyRoute(topic));
     const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
-    writeScheduleRun(out, { schedulePosition, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
+    const { headerBlock, body } = message;
+    const run = {
+      headerBlock,
+      body,
+      attributes,
+      envelope: message.envelope | (attributes?.expiresAtMs ? datedExpiryBit : 0),
+    };
+    writeScheduleRun(out, { schedulePosition, nextMs }, names.bytesOf(destination), nowMs, run, attributes);
     const isLast = nextMs === 0;
     // A last run frees its schedule and so needs less room. It has a line of its own, and does not wait behind other
     // runs.

@@ -327,7 +327,16 @@ export class Link<M> implements LinkCapacity {
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
     const { networkTtl } = this.#demand.options;
-    const hello = { type: 'hello', ...self, link: name, sends, takes, takesGaps: true, networkTtl } as const;
+    const hello = {
+      type: 'hello',
+      ...self,
+      link: name,
+      sends,
+      takes,
+      takesGaps: true,
+      takesTimes: true,
+      networkTtl,
+    } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
@@ -549,6 +558,7 @@ export class Link<M> implements LinkCapacity {
       case 'gap':
       case 'locate':
       case 'located':
+      case 'time':
         return null;
       case 'handOver':
         return this.#incoming.receiveTransfer(message, peer, nowMs, out) ? null : 'protocol';

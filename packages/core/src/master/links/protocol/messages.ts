@@ -41,6 +41,8 @@ export interface LinkHello {
   readonly isBridge?: true;
   /** This side understands a `GapNotice`. Bridges and brokers before 0.11.0 do not. */
   readonly takesGaps?: true;
+  /** This side understands a `TimeNotice`. Bridges and brokers before 0.12.0 do not. */
+  readonly takesTimes?: true;
   /** This side ignores demand from more hops away, so the other side need not announce it. Absent for a bridge. */
   readonly networkTtl?: number;
   /**
@@ -71,6 +73,15 @@ export interface GapNotice {
   readonly hops: number;
 }
 
+/** From either side, at intervals. `LinkClocks` in `node` sends and reads it, not the `Link`. */
+export interface TimeNotice {
+  readonly type: 'time';
+  /** The time of the broker that sends the notice. */
+  readonly timeMs: number;
+  /** How far the other broker's time was ahead when its last notice arrived; 0: it was not. */
+  readonly behindMs: number;
+}
+
 /**
  * The messages between two brokers on a link. Each arrives at most once and in order while the connection lives. `M`: a
  * broker message as it travels.
@@ -78,6 +89,7 @@ export interface GapNotice {
 export type LinkMessage<M> =
   | LinkHello
   | GapNotice
+  | TimeNotice
   /** From the receiver: what consumers there and on brokers beyond it want. */
   | { readonly type: 'demand'; readonly announcement: DemandAnnouncement }
   /**

@@ -2,6 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { isRenumbered, withExpiry } from '../../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
+import { datedExpiryBit } from '../../../model/dated-expiry.ts';
 import {
   readArrivedRedelivered,
   readMessage,
@@ -64,11 +65,13 @@ export class TransferReader {
     // the valid one; 0: none.
     const attributes =
       place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
+    // Any other time than the record's comes from the `timeToLive` of a queue that collects a topic.
+    const isRedated = attributes !== message.attributes;
 
     return {
       destination,
       timestampMs: message.timestampMs,
-      envelope: message.envelope,
+      envelope: isRedated ? message.envelope | datedExpiryBit : message.envelope,
       headerBlock: message.headerBlock,
       body: message.body,
       attributes,

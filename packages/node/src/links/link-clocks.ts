@@ -1,0 +1,70 @@
+import type { LinkHello, LinkMessage } from '@lockstep/core';
+import type { Clock } from '@lockstep/kernel';
+
+import type { LinkTransport } from './link-transport.ts';
+
+type TimeNotice = Extract<LinkMessage<never>, { readonly type: 'time' }>;
+
+const noticeEveryMs = 10_000;
+
+export interface TimeDifference {
+  readonly link: string;
+  readonly broker: string;
+  /** Negative if the other broker's time is behind this one's. */
+  readonly aheadMs: number;
+}
+
+interface Comparison {
+  readonly broker: string;
+  /** By the monotonic clock. */
+  sentAtMs: number;
+  /** How far each side has found itself behind the other. */
+  ownBehindMs: number;
+  otherBehindMs: number;
+}
+
+/**
+ * Compares this broker's time with those of its neighbours. A notice can be long on its way, so a time in the past
+ * proves nothing, but a time in the future does. Each side therefore measures only how far it is behind, and tells the
+ * other side.
+ */
+export class LinkClocks {
+  readonly #clock: Clock;
+  readonly #timeMs: () => number;
+  readonly #comparisons = new WeakMap<LinkTransport, Comparison>();
+
+  /** `timeMs` returns the broker's time. */
+  constructor(clock: Clock, timeMs: () => number) {
+    this.#clock = clock;
+    this.#timeMs = timeMs;
+  }
+
+  handleHello(connection: LinkTransport, { broker, takesTimes }: LinkHello): void {
+    if (takesTimes === true)
+      this.#comparisons.set(connection, { broker, sentAtMs: -Infinity, ownBehindMs: 0, otherBehindMs: 0 });
+  }
+
+  handleNotice(connection: LinkTransport, { timeMs, behindMs }: TimeNotice): void {
+    const comparison = this.#comparisons.get(connection);
+    if (comparison === undefined) return;
+    comparison.ownBehindMs = Math.max(0, Math.floor(timeMs - this.#timeMs()));
+    comparison.otherBehindMs = behindMs;
+  }
+
+  /** Call it at intervals, with the connections of the open links. It sends the notices that are due. */
+  compare(connections: Iterable<readonly [link: string, connection: LinkTransport]>): readonly TimeDifference[] {
+    const nowMs = this.#clock.monotonicMs();
+    const differences: TimeDifference[] = [];
+    for (const [link, connection] of connections) {
+      const comparison = this.#comparisons.get(connection);
+      if (comparison === undefined) continue;
+      const { broker, sentAtMs, ownBehindMs, otherBehindMs } = comparison;
+      differences.push({ link, broker, aheadMs: ownBehindMs > 0 ? ownBehindMs : -otherBehindMs });
+      if (nowMs - sentAtMs < noticeEveryMs) continue;
+      comparison.sentAtMs = nowMs;
+      connection.send({ type: 'time', timeMs: Math.floor(this.#timeMs()), behindMs: ownBehindMs });
+      connection.flush();
+    }
+    return differences;
+  }
+}
