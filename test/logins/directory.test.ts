@@ -27,6 +27,14 @@ const person = (uid: string, dn = `uid=${uid},${userBase}`): string =>
     sn: uid,
     userPassword: `${uid}-secret`,
   });
+/** An attribute, a value with which the account stays open, and one that closes it. */
+const marks = [
+  ['nsAccountLock', 'FALSE', 'TRUE'],
+  ['krbPrincipalExpiration', '29990101000000Z', '20200101000000Z'],
+  ['accountExpires', '9223372036854775807', '132223104000000000'],
+  ['pwdEndTime', '2999010100+0100', '20200101000000.5Z'],
+  ['pwdStartTime', '20200101000000Z', '29990101000000Z'],
+] as const;
 const entries = [
   entry(userBase, { objectClass: 'organizationalUnit', ou: 'people' }),
   entry(groupBase, { objectClass: 'organizationalUnit', ou: 'groups' }),
@@ -34,6 +42,9 @@ const entries = [
   person(oddName, oddDn),
   ...['gone', 'disabled', 'demoted', 'kept', 'left'].map((uid) =>
     user(uid, userBase, { objectClass: ['inetOrgPerson', 'extensibleObject'], userAccountControl: '512' }),
+  ),
+  ...marks.map(([attribute, open]) =>
+    user(attribute, userBase, { objectClass: ['inetOrgPerson', 'extensibleObject'], [attribute]: open }),
   ),
   entry(`gidNumber=2,${groupBase}`, {
     objectClass: 'posixGroup',
@@ -141,6 +152,19 @@ t.test('open sessions follow the changes of their users in the directory', async
   t.match((await disabled.frame('ERROR')).headers['message'], /removed or disabled the user disabled/);
   t.match((await demoted.frame('ERROR')).headers['message'], /no read permission/);
   t.equal(await exchange(kept, subscription), 'RECEIPT');
+});
+
+t.test('a session ends when its account is disabled or expires, as each directory marks that', async (t) => {
+  for (const [attribute, , closed] of marks) {
+    const client = await broker.open(attribute, `${attribute}-secret`);
+    t.teardown(() => client.drop());
+    await client.frame('CONNECTED');
+    await broker.configure({ ldap });
+    t.equal(await exchange(client, 'BEGIN\ntransaction:1'), 'RECEIPT');
+    slapd.replace(`uid=${attribute},${userBase}`, attribute, closed);
+    await broker.configure({ ldap });
+    t.match((await client.frame('ERROR')).headers['message'], `removed or disabled the user ${attribute}`);
+  }
 });
 
 t.test('anonymous searches also end the sessions of a removed user', async (t) => {

@@ -76,11 +76,11 @@ const policyStates: ReadonlyMap<number | undefined, string> = new Map([
   [PasswordPolicyError.AccountLocked, accountLocked],
 ]);
 
-/** By the server's message: the codes of Active Directory, and the texts of 389 Directory Server. */
+/** By the server's message: the codes of Active Directory, and the texts of 389 Directory Server and FreeIPA. */
 const accountStates: readonly (readonly [RegExp, string])[] = [
-  [/\bdata 775\b|exceed password retry limit/i, accountLocked],
+  [/\bdata 775\b|exceed password retry limit|too many failed logins|entry permanently locked/i, accountLocked],
   [/\bdata 533\b|account inactivated/i, accountDisabled],
-  [/\bdata 701\b/, accountExpired],
+  [/\bdata 701\b|principal\) is expired/i, accountExpired],
   [/\bdata 532\b|password expired/i, passwordExpired],
   [/\bdata 773\b/, 'the password must be changed first'],
   [/\bdata 53[01]\b/, 'the account may not log in at this time or from this machine'],

@@ -12,6 +12,7 @@ import type {
 } from '@lockstep/security';
 
 import { describeFailure, exchangeWithin } from './exchange.ts';
+import { accountAttributes, isClosed, lockAttribute, parseFileTime } from './ldap-account-state.ts';
 import {
   accountDisabled,
   accountExpired,
@@ -53,17 +54,7 @@ const limitResults: ReadonlySet<number> = new Set([
   results.adminLimitExceeded,
 ]);
 
-/**
- * The attribute that shows a locked account. The node reads it because OpenLDAP reports the lock in its answer to a
- * bind only with `ppolicy_use_lockout`.
- */
-const lockAttribute = 'pwdAccountLockedTime';
-/** Its value if an administrator has locked the account. Any other is a lockout, which a stranger can cause. */
-const permanentLock = '000001010000Z';
-/** Active Directory's flags of an account (MS-ADTS §2.2.16). */
-const flagsAttribute = 'userAccountControl';
-const disabledFlag = 2;
-const stateAttributes = [...claimAttributes, lockAttribute, flagsAttribute, ...primaryGroupAttributes];
+const stateAttributes = [...claimAttributes, ...accountAttributes, ...primaryGroupAttributes];
 
 /**
  * Active Directory accepts the previous password for an hour after a change (`OldPasswordAllowedPeriod`). The rest
@@ -142,7 +133,7 @@ export class LdapDirectory implements LoginService {
       await account?.bind(connection);
       const entry = await this.#findUser(connection, name);
       if (entry === 'several') return null;
-      if (entry === 'none' || isDisabled(entry)) return 'removed';
+      if (entry === 'none' || isClosed(entry, this.#clock.wallMs())) return 'removed';
       const passwordVersion = passwordVersionOf(entry);
       // Without an account, a login searches for the groups as the user, who may see more than an anonymous search.
       if (account === null && this.#settings.groupBase !== undefined) return { passwordVersion };
@@ -343,14 +334,9 @@ export class LdapDirectory implements LoginService {
   }
 }
 
-function isDisabled(entry: LdapEntry): boolean {
-  const flags = Number(String(valueOf(entry, flagsAttribute) ?? 0));
-  return (flags & disabledFlag) !== 0 || String(valueOf(entry, lockAttribute)) === permanentLock;
-}
-
-/** Reads Active Directory's `pwdLastSet`, which counts 100 ns since 1601. Without it, the result is that year. */
+/** Reads Active Directory's `pwdLastSet`. Without it, the result is in the year 1601. */
 function passwordSetAtMs(entry: LdapEntry): number {
-  return Date.UTC(1601, 0) + Number(String(valueOf(entry, 'pwdLastSet') ?? 0)) / 10_000;
+  return parseFileTime(String(valueOf(entry, 'pwdLastSet') ?? 0));
 }
 
 function endingSessions(refusal: LoginRefusal): LoginRefusal {
