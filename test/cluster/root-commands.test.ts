@@ -131,6 +131,8 @@ if (mayMount()) {
     t.teardown(() => void child.kill('SIGKILL'));
     // The log begins when the user has changed.
     await once(child.stdout, 'readable');
-    t.match(readFileSync(`/proc/${child.pid}/status`, 'utf8'), /^Groups:.*\b4712\b/m);
+    const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
+    t.match(status, new RegExp(`^Groups:\\s+${owner} 4712 ?$`, 'm'));
+    t.match(status, new RegExp(`^Gid:(?:\\s+${owner}){4}$`, 'm'), "not the directory's group");
   });
 }

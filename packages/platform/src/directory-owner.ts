@@ -4,6 +4,7 @@
  */
 import { accessSync, constants, lstatSync, statSync } from 'node:fs';
 import type { Stats } from 'node:fs';
+import { userInfo } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
 import { CommandError, exitCodes } from './program/exit-codes.ts';
@@ -13,6 +14,7 @@ type Owner = Pick<Stats, 'uid' | 'gid'>;
 type PosixProcess = NodeJS.Process & { initgroups(user: number, extraGroup: number): void };
 
 const root = 0;
+const noGroup = 65_534;
 
 /** Null: this process is not root, or the directory is root's own or does not exist. */
 function findOtherOwner(directory: string): Owner | null {
@@ -31,14 +33,29 @@ export function hasOtherOwner(directory: string): boolean {
   return findOtherOwner(directory) !== null;
 }
 
-/** Gives this process the owner's groups, such as Debian's `ssl-cert`, which may read private keys. */
-function joinGroupsOf({ uid, gid }: Owner): void {
+/** The primary group of the user's account; null: it has none, as is usual in a container. */
+function findPrimaryGroup(uid: number): number | null {
+  // Node.js looks up only the effective user.
+  process.seteuid!(uid);
   try {
-    (process as PosixProcess).initgroups(uid, gid);
+    return userInfo().gid;
   } catch {
-    // The owner has no account, as is usual in a container.
-    process.setgroups!([gid]);
+    return null;
+  } finally {
+    process.seteuid!(root);
   }
+}
+
+/**
+ * Gives this process the owner's groups, such as Debian's `ssl-cert`, which may read private keys, and returns the
+ * primary one. The directory's group need not be among them: `chown USER` leaves it root's.
+ */
+function joinGroupsOf({ uid, gid }: Owner): number {
+  const primary = findPrimaryGroup(uid);
+  const group = primary ?? (gid === root ? noGroup : gid);
+  if (primary === null) process.setgroups!([group]);
+  else (process as PosixProcess).initgroups(uid, primary);
+  return group;
 }
 
 /**
@@ -68,8 +85,7 @@ function isReadable(file: string): boolean {
 export function becomeOwnerOf(directory: string): void {
   const owner = findOtherOwner(directory);
   if (owner === null) return;
-  joinGroupsOf(owner);
-  process.setgid!(owner.gid);
+  process.setgid!(joinGroupsOf(owner));
   process.setuid!(owner.uid);
   const problem = explainUnreadable(directory, [fileURLToPath(import.meta.url)]);
   if (problem !== null)
@@ -82,8 +98,7 @@ export async function asOwnerOf<Result>(directory: string, work: () => Promise<R
   if (owner === null) return work();
   const groups = process.getgroups!();
   const gid = process.getegid!();
-  joinGroupsOf(owner);
-  process.setegid!(owner.gid);
+  process.setegid!(joinGroupsOf(owner));
   process.seteuid!(owner.uid);
   try {
     return await work();
