@@ -154,10 +154,31 @@ t.test("the link leaves the messages of ActiveMQ's topics unchanged for its own 
     await slow.receipt('1');
     await sendKinds(sender, topic, ['first', 'object', 'last']);
     t.same(await kindsUntilLast(here), ['first', '', 'last'], topic);
+    t.equal(here.messages.at(-2)!.headers['x-lockstep-body'], 'unknown');
     const there = new Collector(slow);
     // A collector begins when a frame arrives.
     slow.say('BEGIN\ntransaction:t\nreceipt:2\n\n\0');
     await until('the messages there', () => there.bodies.includes('last'));
     t.equal(there.messages[2]!.headers['transformation'], undefined);
   }
+});
+
+t.test("a JMS map of ActiveMQ's topic is not passed off as whole, and empty messages pass", async (t) => {
+  const local = await LinkedLockstep.start(t, remote, { duplex: true });
+  const sender = await client(t, remote);
+  const here = await Collector.of(await local.client(), '/topic/maps');
+  await untilLinked(sender, '/topic/maps', here);
+  const there = await (await JmsClient.connect(startJava(t, '6'), `tcp://127.0.0.1:${openWirePort}`)).session();
+  const map = await there.jms.createMapMessage();
+  await map.setObject('colour', 'red');
+  await sendBodies(sender, '/topic/maps', ['']);
+  for (const content of [await there.jms.createBytesMessage(), map, 'last']) await there.send('topic://maps', content);
+  t.same(await kindsUntilLast(here), ['', '', '', 'last']);
+  t.same(
+    here.messages.slice(-4).map(({ headers }) => headers['x-lockstep-body'] ?? 'whole'),
+    ['whole', 'whole', 'unknown', 'whole'],
+  );
+  t.match(await local.alarm('/topic/maps', /without a body.*\(1 message\)/), {
+    remedy: /forward the topic to a queue/,
+  });
 });

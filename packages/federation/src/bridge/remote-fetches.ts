@@ -24,6 +24,9 @@ import type { WantedSubscription } from './remote-subscriptions.ts';
 
 /** How long a failure of reply addresses is reported. */
 const reportedMs = 60_000;
+/** How long messages that may have lost their bodies are reported, and for how many topics. */
+const unknownBodiesMs = 600_000;
+const unknownBodyTopicsMax = 100;
 /**
  * At an ActiveMQ, an ordinary subscription continues this long beside its durable successor, so that the messages on
  * their way arrive. RabbitMQ has no message ids by which the link could drop the second copies.
@@ -68,6 +71,8 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #topicTransfers = new RecentIds();
   /** The last failure of a reply address; null: there was none. */
   #replyFailure: { readonly cause: string; readonly atMs: number } | null = null;
+  /** By topic: the messages with `isBodyUnknown`, and when the last one came. The latest topic is last. */
+  readonly #unknownBodies = new Map<string, { readonly count: number; readonly atMs: number }>();
   /** The names and patterns that `#ordinary` should have. */
   #ordinaryNames: ReadonlySet<string> = new Set();
   /** The topics of the last `keepTopics`, as one text; null: there was none. */
@@ -121,6 +126,13 @@ export class RemoteFetches<M extends BridgedMessage> {
       ...this.#ordinary.obstacles(nowMs),
       ...this.#durable.obstacles(nowMs).filter(({ destination }) => !this.#durableTopics.isRefused(destination)),
       ...this.#durableTopics.obstacles,
+      ...[...this.#unknownBodies]
+        .filter(([, { atMs }]) => nowMs < atMs + unknownBodiesMs)
+        .map(([destination, { count }]) => ({
+          destination,
+          kind: 'unknown-body' as const,
+          cause: count === 1 ? '1 message' : `${count} messages`,
+        })),
       ...causes.map((cause) => ({
         destination: destinationName('temp-queue', '>'),
         kind: 'no-reply-address' as const,
@@ -419,10 +431,19 @@ export class RemoteFetches<M extends BridgedMessage> {
         continue;
       }
       const subscriptions = this.#subscriptionsOf(delivery.subscription);
+      if (refusal === null && delivery.isBodyUnknown === true) this.#countUnknownBody(destination, nowMs);
       if (refusal === null) memory.drained.countStored(destination, nowMs);
       if (refusal === null && this.#mayComeAgain(delivery)) memory.stored.add(idOf(delivery));
       subscriptions.handleReply(outcome, nowMs, out);
     }
+  }
+
+  #countUnknownBody(topic: string, nowMs: number): void {
+    const topics = this.#unknownBodies;
+    const count = (topics.get(topic)?.count ?? 0) + 1;
+    topics.delete(topic);
+    topics.set(topic, { count, atMs: nowMs });
+    if (topics.size > unknownBodyTopicsMax) topics.delete(topics.keys().next().value!);
   }
 }
 

@@ -43,6 +43,11 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
         `leaves object messages of ${destination} at ActiveMQ, which cannot convert them to JSON`,
         `start a consumer for them at ActiveMQ; or ${trustClass}. The other messages pass`,
       );
+    case 'unknown-body':
+      return incoming(
+        `has fetched JMS messages of ${destination} without a body, and marked them \`x-lockstep-body:unknown\`: ActiveMQ leaves out the content of a topic's map, object and stream messages`,
+        'let ActiveMQ forward the topic to a queue, and fetch that; or send text or bytes messages, also for an empty body. This alarm ends ten minutes after the last such message',
+      );
     case 'not-durable':
       return incoming(
         `has no durable subscription to ${destination} at the other broker, so durable subscribers here miss its messages while the link is down`,

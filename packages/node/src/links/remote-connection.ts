@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
-import { isDeletedTemporaryError, isTemporary } from '@lockstep/kernel';
+import { isDeletedTemporaryError, isNamedTopic, isTemporary } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
@@ -27,6 +27,11 @@ const probeId = 'probe';
 const subscriptionPriority = -5;
 /** Names the brokers that have forwarded the message. */
 const pathHeader = 'lockstep-path';
+
+/** Marks a message of which ActiveMQ may have left out the body. Headers that begin with `lockstep-` would not cross a link. */
+const unknownBodyLine = Buffer.from('x-lockstep-body:unknown\n');
+/** The end of the id of a message that ActiveMQ has got over STOMP, whose session has the number -1. */
+const idOfStompSender = /:-1:\d+:\d+$/;
 
 type Action = ConnectionAction<ForwardedMessage>;
 
@@ -270,6 +275,9 @@ export class RemoteConnection {
       origin: '',
       to: [],
     };
+    // ActiveMQ gives only a bytes message a `content-length`.
+    const lacksBody = replies !== null && frame.body.length === 0 && !frame.hasContentLength;
+    const isBodyUnknown = lacksBody && isNamedTopic(destination) && mayBeStructured(frame);
     // The digests tell apart messages to which a JMS property has given the same id. Only ActiveMQ needs them.
     const delivery = {
       subscription,
@@ -280,10 +288,12 @@ export class RemoteConnection {
       // The remote broker counts this message's deliveries, and may drop it after too many. RabbitMQ's quorum queues
       // set this header.
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
-      message,
-      bytes: message.headerBlock.length + message.body.length,
-      // ActiveMQ gives only a bytes message a `content-length`.
-      lacksBody: replies !== null && frame.body.length === 0 && !frame.hasContentLength,
+      message: isBodyUnknown
+        ? { ...message, headerBlock: Buffer.concat([message.headerBlock, unknownBodyLine]) }
+        : message,
+      bytes: message.headerBlock.length + message.body.length + (isBodyUnknown ? unknownBodyLine.length : 0),
+      lacksBody,
+      isBodyUnknown,
       isCopy: replies !== null && frame.header('original-destination') !== undefined,
     };
     this.#report({ type: 'message', delivery });
@@ -369,6 +379,15 @@ export class RemoteConnection {
     this.#client?.destroy();
     this.#report({ type: 'closed', connection: this.#id, reason, fault });
   }
+}
+
+/**
+ * Whether a MESSAGE without a body may stand for a map, an object or a stream. ActiveMQ writes the same frame for these
+ * as for a JMS message that has no body. A STOMP sender can make them only with a `transformation`.
+ */
+function mayBeStructured(frame: Frame): boolean {
+  const isTransformed = /^jms-(?:map|object)-/.test(frame.header('transformation') ?? '');
+  return isTransformed || !idOfStompSender.test(frame.header('message-id') ?? '');
 }
 
 /** Time after which a connection is closed even if the remote broker has not closed it. */
