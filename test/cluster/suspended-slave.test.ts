@@ -2,6 +2,7 @@ import t from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
 
 const subscribe = 'SUBSCRIBE\nid:0\ndestination:/queue/q\nack:client-individual\nreceipt:subscribed\n\n\0';
 
@@ -28,4 +29,38 @@ t.test('after SIGSTOP beyond its lease, a slave holds back what another consumer
   cluster.signal(slave, 'SIGCONT');
   other.say('SEND\ndestination:/queue/q\n\nsecond\0');
   t.equal((await late.frame('MESSAGE', framesBefore)).body.toString(), 'second');
+});
+
+t.test('a master that wakes gives no messages to the consumers that have left it meanwhile', async (t) => {
+  const cluster = await ProcessCluster.start({ config: 'cluster: { lease: 1s }', hasDefaultElection: true });
+  t.teardown(() => cluster.stop(!t.passing()));
+  const frozen = await cluster.connected();
+  const other = cluster.nodes.find((node) => node !== frozen)!;
+  const gone = await RawClient.connected(frozen.stompPort);
+  gone.say(subscribe);
+  await gone.receipt('subscribed');
+  cluster.signal(frozen, 'SIGSTOP');
+  // The end of the connection is behind this heart-beat.
+  await gone.pour('\n');
+  gone.drop();
+  await until(
+    'a new master',
+    async () => ![undefined, null, frozen.id].includes((await cluster.status(other))?.master),
+  );
+  const moved = await RawClient.connected(other.stompPort);
+  t.teardown(() => moved.drop());
+  moved.say(subscribe.replace('\n', '\nactivemq.prefetchSize:1\n'));
+  cluster.signal(frozen, 'SIGCONT');
+  // A backlog always waits, from which a second consumer would take the oldest messages.
+  const send = (number: number): void => moved.say(`SEND\ndestination:/queue/q\n\n${number}\0`);
+  for (let number = 0; number < 30; number++) send(number);
+  const got: number[] = [];
+  for (let left = 40; left > 0; left -= (await cluster.ask(frozen, '/readyz')).ok ? 1 : 0) {
+    const { headers, body } = await moved.frame('MESSAGE');
+    moved.frames.length = 0;
+    send(30 + got.length);
+    got.push(Number(body.toString()));
+    moved.say(`ACK\nid:${headers['ack']}\n\n\0`);
+  }
+  t.same(got, [...got.keys()]);
 });

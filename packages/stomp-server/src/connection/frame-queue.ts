@@ -29,6 +29,8 @@ interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, '
 const runProcessed = 0;
 const runExhausted = 1;
 const runBlocked = 2;
+/** A consumer is read for its end only until this many bytes wait. One that has sent more is a producer too. */
+const watchedBytesMax = 16 * 1024;
 
 const budgetReason = 'other large frames and open transactions fill limits.halfSentBytes';
 
@@ -233,14 +235,23 @@ export class FrameQueue {
 
   /**
    * Whether to read on although no request is accepted: the client has unacknowledged messages and may want to
-   * acknowledge them, or it may send a Close frame.
+   * acknowledge them, or it may be about to leave.
    */
   #canReadOn(): boolean {
     const { session, endpoint, flow } = this.#parts;
     if (!session.isConnected || this.#waitingFrames.isFull || endpoint.unsentBytes > flow.outputPauseBytes)
       return false;
     if (this.#unanswered.count >= 2 * flow.unansweredRequests) return false;
-    return session.context.deliveries.hasUnacknowledged || this.#watchesForClose;
+    if (session.context.deliveries.hasUnacknowledged || this.#watchesForClose) return true;
+    return this.#watchesForEnd && this.#waitingFrames.bytes < watchedBytesMax;
+  }
+
+  /**
+   * Whether a consumer is still read for a while, although this node accepts nothing. A paused connection hides its end,
+   * even behind a heart-beat, and the next master would give messages to a consumer that has long left.
+   */
+  get #watchesForEnd(): boolean {
+    return !this.#parts.port.isAccepting && this.#parts.session.context.deliveries.count > 0;
   }
 
   /**
@@ -331,9 +342,9 @@ export class FrameQueue {
     if (this.#blockedTimer.reason === null) producers.addBlocked(blocked);
     const { reason } = blocked;
     // When `limits.parkedBytes` is reached, further ACKs cannot be read, so a shorter time limit applies
-    // (`parkedFullMs`). A client that is only read for its Close frame has nothing to acknowledge, so it may wait as
+    // (`parkedFullMs`). A client that is only read for its end has nothing to acknowledge, so it may wait as
     // long as any producer.
-    const mayWait = this.#watchesForClose && !session.context.deliveries.hasUnacknowledged;
+    const mayWait = (this.#watchesForClose || this.#watchesForEnd) && !session.context.deliveries.hasUnacknowledged;
     const isFull = this.#waitingFrames.isFull && !mayWait;
     // If the frame waits behind deferred frames, no time limit applies here. `DeferredSends` limits the wait of each
     // deferred frame, and each one that leaves makes room for this frame.

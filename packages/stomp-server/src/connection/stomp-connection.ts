@@ -455,6 +455,7 @@ export class StompConnection implements SessionEndpoint {
   #handleInputEnd(): void {
     this.#hasInputEnded = true;
     this.resume();
+    if (!this.#port.isAccepting && this.#frameQueue.hasWaitingFrames) this.#session.subscribing.drainAbandoned();
   }
 
   /** Called after all earlier input has been read. */

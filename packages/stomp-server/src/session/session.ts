@@ -217,6 +217,7 @@ export class Session {
       ? new FrameError({ code: 'invalid-frame', message: 'The stream ended inside a frame: no NUL' })
       : null;
     this.#life.beginFinishing({ refusal, receipt: undefined, how: 'lost' });
+    if (!this.#life.isOver) this.subscribing.drainAbandoned();
   }
 
   /** The operating system has accepted these messages. */

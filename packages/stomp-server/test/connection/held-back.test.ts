@@ -105,7 +105,7 @@ t.test('the waiting SENDs of a client that crashes are processed, like its ACKs'
   await bench.until(() => bench.broker.requests.length === 1);
   client.connection.destroy();
   await bench.until(() => bench.count.open === 0);
-  t.same(bench.broker.asked, ['settle 1 ack 1', 'send /queue/b "" x', 'endSession lost']);
+  t.same(bench.broker.asked, ['settle 1 ack 1', 'drain 1', 'send /queue/b "" x', 'endSession lost']);
   t.same([bench.budget.used, bench.producers.connections], [0, 0]);
 });
 
@@ -235,4 +235,22 @@ t.test('a blocked WebSocket that consumes with ack:auto is read up to the limit,
   bench.broker.makeRoom('/queue/b');
   await bench.pass(1000);
   t.equal(client.frames.filter((frame) => frame.startsWith('RECEIPT')).length, 20);
+});
+
+t.test('a consumer that leaves while there is no master is not kept for the next one', async (t) => {
+  for (const [last, isInFlight, request] of [
+    ['\n', false, 'endSession'],
+    [send(1), false, 'drain'],
+    [send(1), true, 'drain'],
+  ] as const) {
+    const [bench, client] = await worker({}, 0);
+    bench.broker.isAccepting = isInFlight;
+    bench.broker.answersAtOnce = false;
+    client.send(last);
+    await bench.pass(5);
+    bench.broker.isAccepting = false;
+    client.connection.end();
+    await bench.pass(20);
+    t.equal(bench.broker.requests.at(-1)?.type, request);
+  }
 });

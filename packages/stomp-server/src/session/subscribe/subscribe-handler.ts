@@ -314,6 +314,14 @@ export class SubscribeHandler {
     for (const subscription of this.#context.deliveries.all()) this.#drain(subscription, awaitsOutput);
   }
 
+  /** The client has gone, but its session waits, perhaps for a master. Its consumers must get no messages meanwhile. */
+  drainAbandoned(): void {
+    for (const subscription of this.#context.deliveries.all()) {
+      if (subscription.mode === 'auto') this.#drain(subscription, true);
+      else if (subscription.source !== 'copies') this.#drainWorker(subscription);
+    }
+  }
+
   /** Submits the waiting UNSUBSCRIBE requests: `all`, or those whose messages have been `sent`. */
   submitUnsubscribes(which: 'all' | 'sent'): void {
     for (const [subscription, receipt] of this.#unsubscribing) {
