@@ -4,6 +4,7 @@ import type { Test } from 'tap';
 
 import { startActiveMq } from '../compatibility/index.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { LinkProxy } from '../harness/link-proxy.ts';
 import type { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { startJava } from '../jms/java.ts';
@@ -19,9 +20,9 @@ const [openWirePort] = (await freePorts(1)) as [number];
 const remote = await startActiveMq({ advisories: true, openWirePort });
 t.teardown(remote.stop);
 
-async function counterOf(t: Test, topic: string): Promise<() => Promise<number>> {
+async function counterOf(t: Test, topic: string, server = remote): Promise<() => Promise<number>> {
   const advisories = `/topic/ActiveMQ.Advisory.Consumer.Topic.${topic.slice('/topic/'.length)}`;
-  const reports = await Collector.of(await client(t, remote), advisories, 'transformation:jms-advisory-json\n');
+  const reports = await Collector.of(await client(t, server), advisories, 'transformation:jms-advisory-json\n');
   const namesIn = (kind: string): ReadonlySet<string> =>
     new Set(reports.bodies.filter((body) => body.includes(kind)).flatMap((body) => /lockstep~[\w~]+/.exec(body) ?? []));
   return async () => namesIn('"ConsumerInfo"').size - namesIn('"RemoveSubscriptionInfo"').size;
@@ -85,6 +86,24 @@ t.test('a master that does not know a removed link reports its subscription unti
     'the alarm to end',
     async () => JSON.stringify(await local.network.ask('local', '/api/v1/alarms')) === '[]',
   );
+});
+
+t.test('a link with two addresses deletes its subscription also at the one that was down', async (t) => {
+  const count = await counterOf(t, '/topic/twice');
+  const [other, line] = [await startActiveMq({ advisories: true }), await LinkProxy.open([remote.port])];
+  t.teardown(() => Promise.all([other.stop(), line.close()]));
+  const uri = `failover:(tcp://127.0.0.1:${line.ports[0]},tcp://127.0.0.1:${other.port})?randomize=false`;
+  const local = await LinkedLockstep.start(t, remote, { duplex: true, uri });
+  const here = await subscribeDurably(local, 'twice', '/topic/twice');
+  await until('the subscription there', async () => (await count()) === 1);
+  const countOther = await counterOf(t, '/topic/twice', other);
+  line.cut();
+  await untilLinked(await client(t, other), '/topic/twice', here);
+  await until('the subscription at the other address', async () => (await countOther()) === 1);
+  await local.run('delete', '/dsub/_.twice.twice', '--force');
+  await until('its deletion at the other address', async () => (await countOther()) === 0);
+  line.heal();
+  await t.resolves(until('its deletion at the first address', async () => (await count()) === 0));
 });
 
 t.test('JMS requesters get their replies in both directions, and a late reply holds up nothing', async (t) => {

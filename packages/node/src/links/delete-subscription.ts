@@ -1,7 +1,7 @@
-import { parseBrokerUri, toClientError } from '@lockstep/client/connection';
+import { parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import type { KeptSubscription } from '@lockstep/core';
-import { toRabbitAddress } from '@lockstep/kernel';
+import { formatAddress, toRabbitAddress } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import type { LinkConnectorPorts } from './link-connector.ts';
@@ -13,24 +13,43 @@ const timeoutMs = 30_000;
 /** The subscription is gone already (ActiveMQ), or the link's user may not have one (RabbitMQ). */
 const nothingToDelete = /No durable subscription exists|access_refused/i;
 
+/** How far the deletion of a subscription has come. */
+export interface Deletion {
+  /** The addresses of the link's URI at which the subscription is gone. */
+  readonly goneAt: readonly string[];
+  /** The last error at another address; null: there is no such address. */
+  readonly error: string | null;
+  /** A broker has answered with an error. Otherwise the remaining brokers were not reached. */
+  readonly isRefused: boolean;
+}
+
 /**
- * Deletes a link's durable subscription at another product. It can be at any address of the link's URI, so each is
- * tried. Resolves with null if some broker has confirmed the deletion, or else with the last error.
+ * Deletes a link's durable subscription at another product. It can be at every address of the link's URI, so each is
+ * tried, except those in `before`.
  */
 export async function deleteSubscription(
   link: LinkSettings,
   subscription: KeptSubscription,
+  before: Deletion['goneAt'],
   { dial, clock }: Pick<LinkConnectorPorts, 'dial' | 'clock'>,
-): Promise<string | null> {
-  const errors: (string | null)[] = [];
-  for (const address of parseBrokerUri(link.uri).brokers) {
+): Promise<Deletion> {
+  const goneAt = [...before];
+  let refusal: string | null = null;
+  let failure: string | null = null;
+  for (const broker of parseBrokerUri(link.uri).brokers) {
+    const address = formatAddress(broker.address);
+    if (goneAt.includes(address)) continue;
     try {
-      errors.push(await unsubscribe(await dial(link, address, subscription.name), link, subscription, clock));
+      const error = await unsubscribe(await dial(link, broker, subscription.name), link, subscription, clock);
+      if (error === null) goneAt.push(address);
+      else refusal = error;
     } catch (error) {
-      errors.push(error instanceof Error ? error.message : String(error));
+      const { message, cause } = error as Error;
+      if (cause instanceof StompClientError && cause.code === 'refused') refusal = message;
+      else failure = message;
     }
   }
-  return errors.includes(null) ? null : errors.at(-1)!;
+  return { goneAt, error: refusal ?? failure, isRefused: refusal !== null };
 }
 
 function unsubscribe(

@@ -130,7 +130,7 @@ function createKeeper({ options, broker, work }: LinkedNode, dial: LinkConnector
     records: () => broker.replica.state.links.keptSubscriptions,
     // A number means that the entry is applied.
     record: async (one) => typeof (await work.proposeAndWait((admin) => admin.keepSubscription(one))) === 'number',
-    delete: (link, subscription) => deleteSubscription(link, subscription, { dial, clock }),
+    delete: (link, subscription, goneAt) => deleteSubscription(link, subscription, goneAt, { dial, clock }),
   });
 }
 

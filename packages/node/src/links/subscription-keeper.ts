@@ -5,6 +5,7 @@ import { drawDigits, sleep } from '@lockstep/kernel';
 import type { Clock, Logger, Random } from '@lockstep/kernel';
 
 import { WakeTimer } from '../runner/wake-timer.ts';
+import type { Deletion } from './delete-subscription.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 
@@ -14,6 +15,8 @@ const pause = { ms: 250, msMax: 30_000 };
 const removedAttemptsMax = 120;
 /** The interval between attempts to write a record that the log has not taken. */
 const recordRetryMs = 1000;
+/** The passive ActiveMQ of a pair may never answer, so only this many subscriptions wait for one address. */
+const partlyDeletedMax = 200;
 const nameDigits = 12;
 
 export interface SubscriptionKeeperPorts {
@@ -26,8 +29,12 @@ export interface SubscriptionKeeperPorts {
   readonly records: () => ReadonlyMap<string, KeptSubscription>;
   /** Resolves with true when the record is committed. */
   readonly record: (subscription: KeptSubscription) => Promise<boolean>;
-  /** Deletes the subscription at the link's broker. Resolves with the error, or null. */
-  readonly delete: (link: LinkSettings, subscription: KeptSubscription) => Promise<string | null>;
+  /** See `deleteSubscription`. */
+  readonly delete: (
+    link: LinkSettings,
+    subscription: KeptSubscription,
+    goneAt: Deletion['goneAt'],
+  ) => Promise<Deletion>;
 }
 
 /** What a link's bridge has last asked for. */
@@ -36,9 +43,8 @@ interface Wish {
   readonly onRecorded: (recorded: readonly DurableSubscription[]) => void;
 }
 
-interface Failure {
+interface Failure extends Deletion {
   readonly count: number;
-  readonly reason: string;
   readonly retryMs: number;
 }
 
@@ -48,7 +54,7 @@ interface Failure {
  *
  *   kept       A bridge has asked for the topic. It subscribes when the record is committed.
  *   ended      The bridge does not ask for the topic any more, or the link is removed.
- *   deleted    The other broker has confirmed the deletion, and the record is removed.
+ *   deleted    Each address of the link has confirmed the deletion, and the record is removed.
  *
  * The log has no passcodes, so the subscriptions of a removed link can be deleted only by a node that has seen the
  * link's settings since it started. Any other master reports them.
@@ -80,7 +86,9 @@ export class SubscriptionKeeper {
     return this.#records.flatMap(({ name, link, topic }) => {
       const failure = this.#failures.get(name);
       // The first attempts can fail because the bridge's connection has not ended yet.
-      const error = failure !== undefined && failure.count > 3 ? failure.reason : null;
+      const isLasting = failure !== undefined && failure.count > 3;
+      // A broker that is down collects nothing, and is tried until it is back.
+      const error = isLasting && (!isPartlyDeleted(failure) || failure.retryMs === Infinity) ? failure.error : null;
       const reason = this.#known.has(link) ? error : 'this node does not know the address and login of the link';
       return reason === null ? [] : [{ link, destination: topic, kind: 'not-deleted', cause: `${name}: ${reason}` }];
     });
@@ -194,18 +202,40 @@ export class SubscriptionKeeper {
     if (next === undefined) return;
     if (retryMsOf(next) > nowMs) return this.#timer.schedule(retryMsOf(next) - nowMs);
     this.#isDeleting = true;
-    let reason = await this.#ports.delete(this.#known.get(next.link)!, next);
-    if (reason === null && !(await record({ ...next, state: 'deleted' }))) reason = 'the log accepts no entries';
+    const goneAt = this.#failures.get(next.name)?.goneAt ?? [];
+    let deletion = await this.#ports.delete(this.#known.get(next.link)!, next, goneAt);
+    const isDone = deletion.error === null || this.#givesUp(next, deletion);
+    const isRecorded = isDone && (await record({ ...next, state: 'deleted' }));
+    if (isDone && !isRecorded) deletion = { ...deletion, error: 'the log accepts no entries' };
     this.#isDeleting = false;
-    if (reason === null) this.#failures.delete(next.name);
-    else this.#noteFailure(next, reason);
+    if (isRecorded) this.#failures.delete(next.name);
+    else this.#noteFailure(next, deletion);
     this.#review();
   }
 
-  #noteFailure({ name, link }: KeptSubscription, reason: string): void {
+  /** Whether too many subscriptions wait for a broker that is down. The log then names this one. */
+  #givesUp({ name, link }: KeptSubscription, deletion: Deletion): boolean {
+    const others = [...this.#failures].filter(([other, failure]) => other !== name && isPartlyDeleted(failure));
+    if (!isPartlyDeleted(deletion) || others.length < partlyDeletedMax) return false;
+    this.#ports.logger.warn(
+      `link ${link} cannot reach one of its brokers: delete the durable subscription ${name} there`,
+      {
+        link,
+        why: deletion.error,
+      },
+    );
+    return true;
+  }
+
+  #noteFailure({ name, link }: KeptSubscription, deletion: Deletion): void {
     const count = (this.#failures.get(name)?.count ?? 0) + 1;
     const isLast = count >= removedAttemptsMax && !this.#configured.has(link);
     const pauseMs = isLast ? Infinity : Math.min(pause.ms * 2 ** (count - 1), pause.msMax);
-    this.#failures.set(name, { count, reason, retryMs: this.#ports.clock.monotonicMs() + pauseMs });
+    this.#failures.set(name, { ...deletion, count, retryMs: this.#ports.clock.monotonicMs() + pauseMs });
   }
+}
+
+/** Whether some broker has confirmed the deletion, and the others are down. */
+function isPartlyDeleted({ goneAt, isRefused }: Deletion): boolean {
+  return goneAt.length > 0 && !isRefused;
 }
