@@ -279,6 +279,24 @@ t.test('a broker with another id gets the settings without the links', async (t)
   }
 });
 
+t.test("a broker with another id holds back the links of its node's file", async (t) => {
+  const [cluster, hub] = await startSingle(t, { flags: ['--broker', 'hub'] });
+  const config = `links: [{ name: hub, uri: '${cluster.uriOf(hub)}' }]`;
+  const staging = await prepare(t, { nodes: 1, flags: ['--broker', 'staging'], config });
+  const [copy, file] = [staging.nodes[0]!, join(cluster.directory, 'backup')];
+  await at(hub, 'backup', file);
+  const restored = await lockstep('restore', file, '--data', copy.data, '--broker', 'staging', '--yes');
+  t.match(restored, { code: 0, stdout: /held back: any links in configuration files/ });
+  staging.revive(copy);
+  await staging.master();
+  await at(copy, 'policies', 'set', '/queue/q', 'maxDeliveries=3');
+  const advice = /held back.*`lockstep (settings apply --revision 2 --with-links)`/;
+  const [, command] = await until('the advice', async () => advice.exec((await at(copy, 'links')).stdout));
+  t.notMatch((await at(hub, 'links')).stdout, 'staging');
+  t.match(await at(copy, ...command!.split(' ')), { code: 0, stdout: /revision 3 is in force/ });
+  await until('the link', async () => (await at(hub, 'links')).stdout.includes('staging'));
+});
+
 t.test('an older or unrelated directory does not become the broker in place of a backup', async (t) => {
   const [cluster, node] = await startSingle(t);
   const [file, copy] = [join(cluster.directory, 'backup'), join(cluster.directory, 'copy')];

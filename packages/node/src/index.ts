@@ -100,3 +100,4 @@ export { hostOfAlarm, withoutLargestQueues } from './alarms/alarm-visibility.ts'
 export { faultAlarmMs } from './alarms/alarm-policy.ts';
 export { listenerProtocols } from './assembly/node-options.ts';
 export { withoutClientDetails } from './explain/consumer-text.ts';
+export { heldLinksNote, holdsLinks } from './links/held-links.ts';

@@ -134,7 +134,9 @@ export async function requestChange(
 export async function confirmChange(path: string, body: object, flags: SettingsFlags): Promise<ChangeResult> {
   if (flags.yes === true || flags.dryRun === true) return printChange(await requestChange(path, body, flags), flags);
   const plan = await requestChange(path, body, flags, { dryRun: true });
-  if (plan.differences.length === 0) return printChange(plan, flags);
+  // `--with-links` ends the hold on the links even if the settings stay the same.
+  if (plan.differences.length === 0)
+    return printChange(flags.withLinks === true ? await requestChange(path, body, flags) : plan, flags);
   return applyIfConfirmed(path, body, flags, plan);
 }
 
@@ -257,7 +259,7 @@ export function printChange(result: ChangeResult, flags: SettingsFlags): ChangeR
 
 function describeOutcome(result: ChangeResult): string {
   const { revision, changed, differences, pending, overrides } = result;
-  if (differences.length === 0) return `no differences: revision ${revision} stays in force`;
+  if (differences.length === 0 && !changed) return `no differences: revision ${revision} stays in force`;
   if (!changed) return `nothing was changed: revision ${revision} stays in force`;
   const nodes = formatList(overrides.map(({ node }) => node));
   const files = overrides.length === 1 ? `the file of node ${nodes} overrides` : `the files of nodes ${nodes} override`;

@@ -209,9 +209,9 @@ async function planInstall(
   const links = planLinks(JSON.parse(revision?.document ?? '{}') as SettingsDocument, head.broker, owner);
   // The settings without links become a new revision in `settings.json`. A node prefers that file if its revision is
   // later than that of the state, and proposes it as the master.
-  if (revision !== undefined && links.without !== null)
+  if (links.without !== null)
     revision = {
-      revision: revision.revision + 1,
+      revision: (revision?.revision ?? 0) + 1,
       atMs: systemPorts().clock.wallMs(),
       author: '',
       changes: withoutLinksNote,
@@ -236,7 +236,7 @@ async function planInstall(
 /**
  * Decides whether the restored broker keeps the links in its settings. If it has another id than the original, it is
  * probably a test broker, and must not exchange real messages with linked brokers. `without` is then the settings
- * without links, and otherwise null.
+ * without links, and otherwise null. Their revision also holds back the links of the nodes' files.
  */
 function planLinks(
   settings: SettingsDocument | null,
@@ -246,7 +246,8 @@ function planLinks(
 ): { readonly without: SettingsDocument | null; readonly lines: readonly string[] } {
   const { links = [], ...without } = settings ?? {};
   const names = (links as readonly { readonly name: string }[]).map(({ name }) => name);
-  if (names.length === 0) return { without: null, lines: [] };
+  const held = '  held back: any links in configuration files, until `lockstep settings apply` with `--with-links`';
+  if (names.length === 0) return broker === original ? { without: null, lines: [] } : { without, lines: [held] };
   const which = `the ${names.length === 1 ? 'link' : 'links'} ${formatList(names)}`;
   if (broker === original)
     return {
@@ -258,7 +259,7 @@ function planLinks(
     ? 'add them with `lockstep settings apply FILE --with-links`'
     : '`lockstep settings apply BACKUP --with-links` brings all settings back';
   const remedy = `if it replaces ${original}, ${way}`;
-  return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`] };
+  return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`, held] };
 }
 
 function describeRenaming(original: string, { broker }: DataOwner): readonly string[] {

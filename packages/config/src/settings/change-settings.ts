@@ -22,7 +22,7 @@ import { explainOpenings, findOpenings } from './find-openings.ts';
 import { checkHostChanges, findHostChanges, awaitRemovals } from './host-changes.ts';
 import type { HostChanges } from './host-changes.ts';
 import { describeReturningPasswords, findReturningPasswords } from './returning-passwords.ts';
-import { isWithoutLinks, keepLinks, withoutLinksNote } from './test-broker.ts';
+import { inheritedNote, isWithoutLinks, keepLinks } from './test-broker.ts';
 
 export interface SettingsPorts {
   readonly clock: Clock;
@@ -85,7 +85,8 @@ export async function changeSettings(
     ).catch(refuseInvalid);
     const { acceptedLoss } = request;
     if (acceptedLoss !== undefined && exceedsLoss(plan.loss, acceptedLoss)) throw describeGreaterLoss(plan);
-    if (request.dryRun || plan.differences.length === 0)
+    const releasesLinks = isWithoutLinks(latest) && !lacksLinks;
+    if (request.dryRun || (plan.differences.length === 0 && !releasesLinks))
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
     const { hostRemovals } = node.services;
@@ -94,7 +95,10 @@ export async function changeSettings(
       revision,
       atMs: Math.floor(ports.clock.wallMs()),
       author: request.author ?? '',
-      changes: [summarizeDifferences(plan.differences), ...(lacksLinks ? [withoutLinksNote] : [])].join('\n'),
+      changes: [
+        summarizeDifferences(plan.differences) || 'links released',
+        ...(lacksLinks ? [inheritedNote(latest)] : []),
+      ].join('\n'),
       document,
       addedHosts,
       removedHosts,

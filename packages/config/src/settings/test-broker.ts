@@ -3,14 +3,22 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { SettingsRevision } from '@lockstep/core';
+import { heldLinksNote, holdsLinks } from '@lockstep/node';
 
 import type { SettingsDocument } from '../settings-document.ts';
 
 /** The last line of `SettingsRevision.changes`, from such a restore until a change with `withLinks`. */
-export const withoutLinksNote = 'restored without links';
+const lastLine = 'restored without links';
+/** What such a restore writes. That of 0.11.0 has written only the last line, so its files' links have run since. */
+export const withoutLinksNote: string = `${heldLinksNote}\n${lastLine}`;
 
 export function isWithoutLinks({ changes }: SettingsRevision): boolean {
-  return changes.split('\n').at(-1) === withoutLinksNote;
+  return changes.split('\n').at(-1) === lastLine;
+}
+
+/** The note that the next revision takes over from one that `isWithoutLinks`. */
+export function inheritedNote(latest: SettingsRevision): string {
+  return holdsLinks(latest) ? withoutLinksNote : lastLine;
 }
 
 /** Returns `edited` with the links of `old`, and a warning if that makes a difference. */

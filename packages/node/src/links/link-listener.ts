@@ -8,6 +8,7 @@ import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { QueueWork } from '../admin/queue-work.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
+import type { AppliedSettings } from '../settings/applied-settings.ts';
 import type { NodeLinks } from './node-links.ts';
 
 const heartBeat = encodeText('\n');
@@ -24,6 +25,7 @@ export interface LinkedNode {
   readonly runner: BrokerRunner;
   /** Writes an operator's command to the log, and waits until it is applied. */
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
+  readonly appliedSettings: Pick<AppliedSettings, 'current'>;
   /** The master as this node knows it; null: none. */
   readonly master: () => NodeId | null;
 }

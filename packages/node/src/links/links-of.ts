@@ -7,6 +7,7 @@ import { markWithheld } from '@lockstep/stomp-server/codec';
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
 import { deleteSubscription } from './delete-subscription.ts';
+import { explainHeldLink } from './held-links.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
 import type { LinkConnectorPorts } from './link-connector.ts';
 import { LinkService } from './link-service.ts';
@@ -43,7 +44,10 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { demandBytesMax } = nodeLimits(options.limits);
   // Spreads large announcements and lost connections of all links over turns of the event loop.
   const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
-  const dial: LinkConnectorPorts['dial'] = (link, address, clientId) => dialLink(link, options, address, clientId);
+  const dial: LinkConnectorPorts['dial'] = (link, address, clientId) => {
+    const held = explainHeldLink(link.name, node.appliedSettings.current);
+    return held === null ? dialLink(link, options, address, clientId) : Promise.reject(new Error(held));
+  };
   const now = (): number => broker.master?.links?.now() ?? clock.wallMs();
   const keeper = createKeeper(node, dial);
   const connector = new LinkConnector({
