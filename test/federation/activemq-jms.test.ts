@@ -100,7 +100,7 @@ t.test('a link with two addresses deletes its subscription also at the one that 
   line.cut();
   await untilLinked(await client(t, other), '/topic/twice', here);
   await until('the subscription at the other address', async () => (await countOther()) === 1);
-  await local.run('delete', '/dsub/_.twice.twice', '--force');
+  here.client.say('UNSUBSCRIBE\nid:twice\ndurable:true\nauto-delete:false\n\n\0');
   await until('its deletion at the other address', async () => (await countOther()) === 0);
   line.heal();
   await t.resolves(until('its deletion at the first address', async () => (await count()) === 0));

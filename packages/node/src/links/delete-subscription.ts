@@ -8,20 +8,11 @@ import type { LinkConnectorPorts } from './link-connector.ts';
 import { productOf } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
 import { disconnect, remoteDurableHeaders } from './remote-connection.ts';
+import type { Deletion } from './subscription-keeper.ts';
 
 const timeoutMs = 30_000;
 /** The subscription is gone already (ActiveMQ), or the link's user may not have one (RabbitMQ). */
 const nothingToDelete = /No durable subscription exists|access_refused/i;
-
-/** How far the deletion of a subscription has come. */
-export interface Deletion {
-  /** The addresses of the link's URI at which the subscription is gone. */
-  readonly goneAt: readonly string[];
-  /** The last error at another address; null: there is no such address. */
-  readonly error: string | null;
-  /** A broker has answered with an error. Otherwise the remaining brokers were not reached. */
-  readonly isRefused: boolean;
-}
 
 /**
  * Deletes a link's durable subscription at another product. It can be at every address of the link's URI, so each is

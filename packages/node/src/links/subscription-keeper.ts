@@ -5,7 +5,6 @@ import { drawDigits, sleep } from '@lockstep/kernel';
 import type { Clock, Logger, Random } from '@lockstep/kernel';
 
 import { WakeTimer } from '../runner/wake-timer.ts';
-import type { Deletion } from './delete-subscription.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 
@@ -18,6 +17,16 @@ const recordRetryMs = 1000;
 /** The passive ActiveMQ of a pair may never answer, so only this many subscriptions wait for one address. */
 const partlyDeletedMax = 200;
 const nameDigits = 12;
+
+/** How far the deletion of a subscription has come. */
+export interface Deletion {
+  /** The addresses of the link's URI at which the subscription is gone. */
+  readonly goneAt: readonly string[];
+  /** The last error at another address; null: there is no such address. */
+  readonly error: string | null;
+  /** A broker has answered with an error. Otherwise the remaining brokers were not reached. */
+  readonly isRefused: boolean;
+}
 
 export interface SubscriptionKeeperPorts {
   /** This logical broker's id. */
