@@ -44,10 +44,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { demandBytesMax } = nodeLimits(options.limits);
   // Spreads large announcements and lost connections of all links over turns of the event loop.
   const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
-  const dial: LinkConnectorPorts['dial'] = (link, address, clientId) => {
-    const held = explainHeldLink(link.name, node.appliedSettings.current);
-    return held === null ? dialLink(link, options, address, clientId) : Promise.reject(new Error(held));
-  };
+  const dial = createDial(node);
   const now = (): number => broker.master?.links?.now() ?? clock.wallMs();
   const keeper = createKeeper(node, dial);
   const connector = new LinkConnector({
@@ -121,6 +118,13 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     linkListener: new LinkListener(node, links),
     links: new LinkService(node, links, connector, keeper),
     backlogs: new BacklogService(node, links),
+  };
+}
+
+function createDial({ options, appliedSettings }: LinkedNode): LinkConnectorPorts['dial'] {
+  return (link, address, clientId) => {
+    const held = explainHeldLink(link.name, appliedSettings.current);
+    return held === null ? dialLink(link, options, address, clientId) : Promise.reject(new Error(held));
   };
 }
 
