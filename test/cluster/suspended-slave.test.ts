@@ -36,17 +36,17 @@ t.test('a master that wakes gives no messages to the consumers that have left it
   t.teardown(() => cluster.stop(!t.passing()));
   const frozen = await cluster.connected();
   const other = cluster.nodes.find((node) => node !== frozen)!;
-  const gone = await RawClient.connected(frozen.stompPort);
-  gone.say(subscribe);
-  await gone.receipt('subscribed');
+  const gone = await Promise.all([1, 2, 3, 4].map(() => RawClient.connected(frozen.stompPort)));
+  for (const client of gone) client.say(subscribe.replace('\n', '\nactivemq.prefetchSize:5\n'));
+  for (const client of gone) await client.receipt('subscribed');
   cluster.signal(frozen, 'SIGSTOP');
-  // The end of the connection is behind this heart-beat.
-  await gone.pour('\n');
-  gone.drop();
   await until(
     'a new master',
     async () => ![undefined, null, frozen.id].includes((await cluster.status(other))?.master),
   );
+  // The end of each connection is behind a heart-beat.
+  for (const client of gone) await client.pour('\n');
+  for (const client of gone) client.drop();
   const moved = await RawClient.connected(other.stompPort);
   t.teardown(() => moved.drop());
   moved.say(subscribe.replace('\n', '\nactivemq.prefetchSize:1\n'));

@@ -10,7 +10,7 @@ function outcomeAfterResigning(commitIndex: number, termOfEntry: number): Promis
   const raft = { role: 'leader', term: 1, commitIndex: 4, termAt: () => termOfEntry };
   const options = { random: new SimRandom('requests') };
   const context = { raft, options, clock: { monotonicMs: () => 0 }, changeMembership: () => 5 };
-  const requests = new OperatorRequests(context as never, {} as never, {} as never, async () => false);
+  const requests = new OperatorRequests(context as never, { statuses: [] } as never, {} as never, async () => false);
   const outcome = requests.change({ remove: ['a' as NodeId] });
   Object.assign(raft, { role: 'follower', term: 2, commitIndex });
   requests.tick();
