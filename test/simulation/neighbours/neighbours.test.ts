@@ -18,6 +18,7 @@ const chosenSeeds = {
   'requests with a prefetch of one over a slow line': 200_094,
   'replies behind the first messages of a new connection': 300_302,
   "the hub's topics in a full forward queue with drop-oldest": 305_068,
+  'a neighbour whose messages such a queue removes': 2124,
   'jobs from a branch for a worker that has a backlog at the hub': 301_669,
 };
 
