@@ -7,6 +7,7 @@ import { markWithheld } from '@lockstep/stomp-server/codec';
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
 import { deleteSubscription } from './delete-subscription.ts';
+import { explainHeldLink } from './held-links.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
 import type { LinkConnectorPorts } from './link-connector.ts';
 import { LinkService } from './link-service.ts';
@@ -43,7 +44,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { demandBytesMax } = nodeLimits(options.limits);
   // Spreads large announcements and lost connections of all links over turns of the event loop.
   const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
-  const dial: LinkConnectorPorts['dial'] = (link, address, clientId) => dialLink(link, options, address, clientId);
+  const dial = createDial(node);
+  const now = (): number => broker.master?.links?.now() ?? clock.wallMs();
   const keeper = createKeeper(node, dial);
   const connector = new LinkConnector({
     demandTurns,
@@ -55,7 +57,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     dial,
     keeper,
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
-    now: () => broker.master?.links?.now() ?? clock.wallMs(),
+    now,
     checksInvariants,
   });
   // Limits how often other brokers can make this one take a new *incarnation*, the number that shows a loss of data,
@@ -67,6 +69,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     demandTurns,
     demandBytesMax,
     logger,
+    now,
     open: (networkOptions, connections) => {
       const local = broker.master?.links ?? null;
       return (
@@ -118,6 +121,13 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   };
 }
 
+function createDial({ options, appliedSettings }: LinkedNode): LinkConnectorPorts['dial'] {
+  return (link, address, clientId) => {
+    const held = explainHeldLink(link.name, appliedSettings.current);
+    return held === null ? dialLink(link, options, address, clientId) : Promise.reject(new Error(held));
+  };
+}
+
 function createKeeper({ options, broker, work }: LinkedNode, dial: LinkConnectorPorts['dial']): SubscriptionKeeper {
   const { clock } = options;
   return new SubscriptionKeeper(options.links?.settings ?? [], {
@@ -128,7 +138,7 @@ function createKeeper({ options, broker, work }: LinkedNode, dial: LinkConnector
     records: () => broker.replica.state.links.keptSubscriptions,
     // A number means that the entry is applied.
     record: async (one) => typeof (await work.proposeAndWait((admin) => admin.keepSubscription(one))) === 'number',
-    delete: (link, subscription) => deleteSubscription(link, subscription, { dial, clock }),
+    delete: (link, subscription, goneAt) => deleteSubscription(link, subscription, goneAt, { dial, clock }),
   });
 }
 
