@@ -184,6 +184,7 @@ export class Client {
       case 'browsed':
       case 'revoked':
       case 'slowSubscriber':
+      case 'branchChanged':
       case 'caughtUp':
       case 'pulledNothing':
       case 'temporaryChanged':
