@@ -530,6 +530,24 @@ await t.test(
   },
 );
 
+await t.test('a master that was replaced while it was frozen does not find a branch empty', async (t) => {
+  for (const call of ['prepare', 'commitInOnePhase'] as const) {
+    const name = `frozen.${call}`;
+    const frozen = await cluster.connected();
+    const idle = await openXa(frozen);
+    await idle.within(name, async () => {});
+    cluster.signal(frozen, 'SIGSTOP');
+    const sender = await openXa(await cluster.master(frozen));
+    await sender.within(name, async (session) => session.send(name, 'invoice'), 'join');
+    const answer = idle[call](name);
+    await sender.recover();
+    cluster.signal(frozen, 'SIGCONT');
+    t.equal(await answer, 'XA_OK', call);
+    if (call === 'prepare') await idle.commit(name);
+    t.strictSame(await drain(name), ['invoice']);
+  }
+});
+
 await t.test('prepared branches outlast a kill of all nodes', async (t) => {
   for (const name of ['committed', 'rolledBack', 'unprepared']) {
     const xa = await openXa(slave, { clientId: name });

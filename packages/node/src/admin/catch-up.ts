@@ -12,6 +12,7 @@ export interface CatchUpPorts {
 
 const catchUpMsMax = 5000;
 const pollMs = 5;
+const retryMs = 100;
 
 /** Waits until this node has applied all that the master has applied now. False: no master answers, or the node lags. */
 export async function catchUpWithMaster({ clock, broker, requests }: CatchUpPorts): Promise<boolean> {
@@ -22,4 +23,9 @@ export async function catchUpWithMaster({ clock, broker, requests }: CatchUpPort
     await sleep(clock, pollMs);
   }
   return true;
+}
+
+/** Repeats `catchUpWithMaster`, for example through an election, until it succeeds or is no longer needed. */
+export async function keepCatchingUp(ports: CatchUpPorts, isNeeded: () => boolean): Promise<void> {
+  while (isNeeded() && !(await catchUpWithMaster(ports))) await sleep(ports.clock, retryMs);
 }

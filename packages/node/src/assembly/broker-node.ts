@@ -5,6 +5,7 @@ import type { Address, NodeId } from '@lockstep/kernel';
 import type { MemberChangeResult, ReplicatedLog, TakeoverRequest, TakeoverResult } from '@lockstep/raft-log';
 import { SessionIds } from '@lockstep/stomp-server';
 
+import { keepCatchingUp } from '../admin/catch-up.ts';
 import { withConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { ClientServer } from '../clients/client-server.ts';
 import { createDestinationCatalog } from '../clients/destination-catalog.ts';
@@ -129,6 +130,8 @@ export class BrokerNode implements RunningNode {
       master: {
         hasQueue: (queue) => this.services.queueAdmin.existsAtMaster(queue),
         appliedPosition: async () => (await this.services.requests.appliedPosition.ask()).reply ?? null,
+        catchUp: (isNeeded) =>
+          keepCatchingUp({ clock, broker: this.#broker, requests: this.services.requests }, isNeeded),
       },
       requests: () => this.#services?.requests ?? null,
       onLink: (link) => this.#services?.linkListener.accept(link),

@@ -129,7 +129,8 @@ export class XaBranches {
 
   /**
    * Handles PREPARE, or a commit in one phase. A part can enlist at any node until the manager asks, so this node
-   * catches up before it finds a branch empty, or commits it alone. For a PREPARE with work, the log decides.
+   * catches up before it finds a branch empty, or commits it alone. For a PREPARE with work, the log decides. An empty
+   * branch writes no entry, so only a `read` keeps a replaced master from answering for it.
    */
   #complete(command: CommandHead, xid: string, completion: Completion): void {
     const branch = this.open.get(xid);
@@ -142,7 +143,7 @@ export class XaBranches {
       else this.#completeAlone(command, branch, completion);
     };
     const catchUp = (): void =>
-      this.#prepared.request('catchUp', '', (result) =>
+      this.#prepared.request(branch?.transaction.isEmpty === false ? 'catchUp' : 'read', '', (result) =>
         result instanceof JmsRefusal ? this.#context.client.answer(command, asXaFailure(result)) : proceed(),
       );
     if (!recordsParts) return proceed();
@@ -287,7 +288,7 @@ export class XaBranches {
 
   #recover(command: CommandHead): void {
     const { client } = this.#context;
-    this.#prepared.request('catchUp', '', (status) => {
+    this.#prepared.request('read', '', (status) => {
       if (status instanceof JmsRefusal) return client.answer(command, asXaFailure(status));
       const data = this.#context.branches().listUnfinished().map(toWireXid);
       client.send({ kind: 'DataArrayResponse', correlationId: command.commandId, data });

@@ -57,6 +57,8 @@ export interface MasterQuestions {
   hasQueue(queue: string): Promise<boolean | null>;
   /** The master's applied position. No message has a greater id. */
   appliedPosition(): Promise<number | null>;
+  /** Resolves when this node has applied the log up to `appliedPosition`. It asks until then, while `isNeeded`. */
+  catchUp(isNeeded: () => boolean): Promise<void>;
 }
 
 /** Tells a session's connection of the changes that need a socket or a timer. */
@@ -183,7 +185,7 @@ export class SessionContext {
   }
 
   /** The node's services that carry out `requests`. */
-  get services(): Pick<SessionOptions, 'self' | 'statistics' | 'management'> {
+  get services(): Pick<SessionOptions, 'self' | 'statistics' | 'management' | 'master'> {
     return this.#options;
   }
 

@@ -135,7 +135,7 @@ export class TransactionManager implements ClientScript {
     const [step, xid] = readAnswer(frame);
     this.#asked.delete(xid);
     if (frame.command === 'ERROR') this.errors.push(`manager: ${frame.header('message')}`);
-    else if (step === 'catchUp') this.#recover(client);
+    else if (step === 'read') this.#recover(client);
     else if (step === 'abandon') this.#readVote(client, xid);
     else {
       this.seen['branches decided over another connection']++;
@@ -151,7 +151,7 @@ export class TransactionManager implements ClientScript {
         if (state !== 'active') this.#ask(client, decision ?? 'abandon', xid);
       if (!this.#asked.has('') && this.#random.chance(0.3)) {
         this.#mustBeKnown = [...this.#votedUnder.keys()];
-        this.#ask(client, 'catchUp', '');
+        this.#ask(client, 'read', '');
       }
       this.#work(client, connection);
     });

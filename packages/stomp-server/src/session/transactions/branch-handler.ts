@@ -3,7 +3,7 @@ import type { BranchAction, BranchName, BranchOrder, BranchOwner, BranchStatus, 
 
 import type { Frame } from '../../codec/index.ts';
 import { FrameError } from '../frame-error.ts';
-import type { SessionContext } from '../session-context.ts';
+import type { MasterQuestions, SessionContext } from '../session-context.ts';
 
 /**
  * The headers with which the translation of OpenWire turns a COMMIT into a step of two-phase commit. They mean nothing
@@ -19,8 +19,14 @@ export const branchHeaders = {
 /** The `subscription` of a MESSAGE which says that a branch with work of the session has changed. It needs no ACK. */
 export const branchSubscription = 'branches';
 
-/** `catchUp`: the RECEIPT says that `OwnedBranches` knows all steps that have been confirmed. */
-export type BranchStep = Exclude<BranchAction, 'handBack' | 'handBackPart'> | 'catchUp';
+/**
+ * Two steps write nothing to the log:
+ *
+ * - `catchUp`: the RECEIPT says that `OwnedBranches` knows all that this node's master knows. That master may have been
+ *   replaced without knowing it.
+ * - `read`: the same, and a majority has confirmed the master. It is for answers that no later entry checks.
+ */
+export type BranchStep = Exclude<BranchAction, 'handBack' | 'handBackPart'> | 'catchUp' | 'read';
 
 /** The parts of a branch, as one session sees them. */
 export interface BranchParts {
@@ -107,12 +113,24 @@ export class BranchHandler implements OwnedBranches {
     return { ...this.owner, ...(login !== undefined && { login }), xid };
   }
 
+  /** It does not wait for the session's earlier requests, because a pull can stay unanswered. */
+  #read(frame: Frame, master: MasterQuestions): null {
+    const { unanswered, requests, events } = this.#context;
+    const token = unanswered.add('COMMIT', '', frame.header('receipt'), 0);
+    void master
+      .catchUp(() => !requests.isStopped)
+      .then(() => (requests.isStopped ? undefined : events.onCompleted?.(token, null)));
+    return null;
+  }
+
   /** Handles a step that names no open transaction. */
   handle(frame: Frame, step: BranchStep): FrameError | null {
     const context = this.#context;
     // A restricted user has no branches.
     if (context.restricted !== null) return context.writeReceipt(frame);
-    if (step === 'catchUp') return context.catchUp.require() ?? context.writeReceipt(frame);
+    const { master } = context.services;
+    if (step === 'read' && master !== undefined) return this.#read(frame, master);
+    if (step === 'read' || step === 'catchUp') return context.catchUp.require() ?? context.writeReceipt(frame);
     const login = frame.header(branchHeaders.login);
     if (login !== undefined && !this.recoversOthers)
       return new FrameError({ code: 'forbidden', message: 'The user may not finish the XA branches of other users' });

@@ -50,7 +50,7 @@ export class TransactionHandler {
   commit(frame: Frame): FrameError | null {
     const { servesBranches = false } = this.#context.limits;
     const step = servesBranches ? (frame.header(branchHeaders.step) as BranchStep | undefined) : undefined;
-    const prepares = step !== undefined && step !== 'catchUp' && isPreparing({ action: step });
+    const prepares = step !== undefined && step !== 'catchUp' && step !== 'read' && isPreparing({ action: step });
     if (step !== undefined && step !== 'commitAlone' && !prepares) return this.branches.handle(frame, step);
     const transaction = this.#findNamed(frame);
     if (transaction instanceof FrameError) return transaction;
