@@ -4,6 +4,7 @@ import { deepStrictEqual } from 'node:assert';
 import { fc, isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
+import { SpoolBlocks } from '../src/edge/topics/spool-blocks.ts';
 import type { BrokerEffect, BrokerOptions, Effect, SpoolPort } from '../src/index.ts';
 import { Bench, bodyOf, end, everywhere, send, session, settle, subscribe, withOptions } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
@@ -188,6 +189,25 @@ t.test('delivered messages keep no room, although they share their blocks with w
   t.same([scene.closed, scene.seenBy('quiet'), scene.seenBy('busy')], [{}, range(0, 150), range(0, 2160)]);
   t.ok(storedBytes < scene.spool.capacity, `the files had up to ${storedBytes} bytes`);
   t.equal(scene.spool.files.size, 0);
+});
+
+t.test('a block ends even if sifting keeps it small', async (t) => {
+  const scene = new Scene();
+  scene.do(subscribe('s', 1, topic));
+  scene.publish(0, 1);
+  const record = { message: scene.deliveriesOf('s')[0]!.message, ownNumber: 0, from: 0 };
+  scene.spool.capacity = 0;
+  // One reader never takes the first message, and another takes each later one at once.
+  const blocks = new SpoolBlocks(scene.spool, (_block, index) => index === 0);
+  const first = blocks.append(record, 'published');
+  first.readers++;
+  for (let i = 0; i < 2000; i++) {
+    const block = blocks.append(record, 'published');
+    block.readers++;
+    blocks.release(block);
+    blocks.flush();
+  }
+  t.equal(first.length, 1024);
 });
 
 t.test(

@@ -5,6 +5,8 @@ import type { SpoolRecord, SpoolRecords } from './spool-records.ts';
 
 /** A block ends with the message that brings it to this size. */
 export const blockBytes: number = 256 * 1024;
+/** A block that sifting keeps small ends at this length, because each sifting visits all its places. */
+const blockLengthMax = 1024;
 /** The blocks of one file are encoded in one turn, which takes a few milliseconds. */
 const fileBytesMax = 4 * 1024 * 1024;
 /** Each takes a file descriptor, and a thread that the log's own writes need too. */
@@ -125,7 +127,7 @@ export class SpoolBlocks {
     const block = (this.#open[kind] ??= new SpoolBlock(++this.#lastBlock, kind));
     block.length = block.records!.push(record);
     this.#grow(block, memoryBytesOf(record.message));
-    if (block.bytes < blockBytes) return block;
+    if (block.bytes < blockBytes && block.length < blockLengthMax) return block;
     this.#toWrite.add(block);
     this.#open[kind] = null;
     return block;
