@@ -10,16 +10,16 @@ const internalNames = `
   connectedHeader connection continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue
   epoch errorCharactersMax findPrefetch findSizeRefusal finish finishAll followsLoss frameEnd frameFor frames freePlace
   getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded hasLostTurn hasPlace hasStaleRunOf hasStreams
-  hasWorker headerBlock holdsBack initialReconnectDelayMs isAutomatic isCancelled isConfirmed isCurrent isDurable
-  isEstablished isInDoubt isInTransaction isKeptBy isKeyTaken isLockstep isMidFrame isOfferedAgain isPlain isReader
-  isRejected isRepeatable isRepeated isRepetition isRevoked isSettled isStale isStarting isStopped isStopping
+  hasWorker headerBlock holdsBack initialReconnectDelayMs isAutomatic isCancelled isConfirmed isCumulative isCurrent
+  isDurable isEstablished isInDoubt isInTransaction isKeptBy isKeyTaken isLockstep isMidFrame isOfferedAgain isPlain
+  isReader isRejected isRepeatable isRepeated isRepetition isRevoked isSettled isStale isStarting isStopped isStopping
   isSuperseded isUnstored isWindowChosen isWithdrawn isWritten jobIndex jobRun lacks listen makeRoom markAnswered
   markCommitted markRefused markRevoked markSettled maxReconnectDelayMs monotonicMs needsReturn nextOffset noteChange
   noteFailure noteReceived noteSent noteTaken noteUnconfirmed notify offerAgain onFailedAttempt onReceipt onSilent
   openFirst ordinal pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection rejectionHeaders
   renew renewedHeaders report reportFailure runDueTimers runOf sender sendHeartBeat sending sendMs setReading setTimer
-  settle source stopAll stopListening subscribesToReplies suspend takeAll takeMessages topicRetries transport
-  transportHandlers unreachableDelayMs waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
+  settle sharesCumulativeAcks source stopAll stopListening subscribesToReplies suspend takeAll takeMessages topicRetries
+  transport transportHandlers unreachableDelayMs waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
 `
   .trim()
   .split(/\s+/);

@@ -154,3 +154,20 @@ t.test(
     t.same(events, ['bad 1', 'own', 'good 1', 'bad 2', 'own', 'dropped']);
   },
 );
+
+t.test('a worker on the queue of a durable subscription leaves a postponed message there', async (t) => {
+  const owner = await connect(cluster.failoverUri, { host: '/', headers: { 'client-id': 'billing' } });
+  t.teardown(async () => owner.close());
+  await (await owner.subscribe('/topic/kept', { headers: { 'activemq.subscriptionName': 'all' } })).unsubscribe();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const errors: string[] = [];
+  const handler = (job: Job): unknown => {
+    resolve(worker.stop());
+    return job.postpone(1);
+  };
+  const worker = await plain.work('/dsub/billing.all', handler, { onError: ({ code }) => errors.push(code) });
+  await plain.send('/topic/kept', '');
+  await promise;
+  t.same(errors, []);
+  t.equal((await plain.pull('/dsub/billing.all', { waitMs: 10_000 }))?.destination, '/topic/kept');
+});

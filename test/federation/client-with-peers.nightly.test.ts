@@ -64,6 +64,22 @@ async function testWith(t: Test, broker: RestartableServer | RabbitMq): Promise<
     for (const message of again) await message.ack();
   });
 
+  await t.test(`a loop with ack: 'auto' acknowledges only its own messages`, async (t) => {
+    const first = await open(t, uri);
+    await first.send('/queue/held', 'held');
+    await next(await first.subscribe('/queue/held'));
+    await first.send('/queue/automatic', 'taken');
+    await next(await first.subscribe('/queue/automatic', { ack: 'auto' }));
+    await first.close();
+    const second = await open(t, uri);
+    const texts: string[] = [];
+    for (const queue of ['/queue/held', '/queue/automatic']) {
+      await second.send(queue, 'later');
+      texts.push((await next(await second.subscribe(queue))).text());
+    }
+    t.same(texts, ['held', 'later']);
+  });
+
   await t.test(`a message rejected with requeue:false is not delivered again`, async (t) => {
     const client = await open(t, uri);
     await client.sendAll('/queue/rejected', ['bad', 'good']);

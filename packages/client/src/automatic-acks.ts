@@ -8,8 +8,8 @@ export interface AutomaticAcksPorts {
   bufferedBytes(): number;
   /** Whether the broker would never deliver the message again, so that the program may see it before its ACK. */
   isUnstored(message: IncomingMessage): boolean;
-  /** Sends an ACK for the message and all earlier ones at once. Returns false if the connection takes no more frames. */
-  acknowledge(message: IncomingMessage): boolean;
+  /** Sends an ACK for each message at once. Returns false if the connection takes no more frames. */
+  acknowledge(messages: readonly IncomingMessage[]): boolean;
   /** Adds the message to the buffer. */
   accept(message: IncomingMessage): void;
 }
@@ -42,13 +42,15 @@ export function automaticAckHeaders(given: HeaderList, isWindowChosen: boolean, 
 }
 
 /**
- * Acknowledges the messages of a subscription with `ack: 'auto'`, which has `ack:client` at the broker, as they enter
- * its buffer. While the buffer is full, they wait without an ACK. The prefetch window then holds back this subscription
+ * Acknowledges the messages of a subscription with `ack: 'auto'`, whose broker waits for ACKs, as they enter its
+ * buffer. While the buffer is full, they wait without an ACK. The prefetch window then holds back this subscription
  * alone, and the client goes on reading its socket.
  */
 export class AutomaticAcks {
   /** The program's window may be smaller than a batch, so no ACK waits for further messages. */
   isWindowChosen = false;
+  /** The subscription has `ack:client`, so an ACK also covers its earlier messages. */
+  isCumulative = true;
   readonly #clock: ClientClock;
   readonly #ports: AutomaticAcksPorts;
   /** The messages that have not entered the buffer. */
@@ -113,8 +115,8 @@ export class AutomaticAcks {
     const isBatchFull = this.isWindowChosen || this.#count >= batchMessages || this.#bytes >= batchBytes;
     if (entering.length > 0 || isBatchFull) {
       // Without their ACK, the messages return to their queue, so the program must not get them.
-      if (this.#acknowledge()) for (const message of entering) this.#ports.accept(message);
-    } else if (this.#last !== null) this.#timer ??= this.#clock.setTimer(batchWaitMs, () => this.#acknowledge());
+      if (this.#acknowledge(entering)) for (const message of entering) this.#ports.accept(message);
+    } else if (this.#last !== null) this.#timer ??= this.#clock.setTimer(batchWaitMs, () => this.#acknowledge([]));
   }
 
   /** After an acknowledgement timeout, Lockstep 0.11 delivers waiting messages again. Only the last delivery counts. */
@@ -136,10 +138,10 @@ export class AutomaticAcks {
     this.#bytes += message.size;
   }
 
-  #acknowledge(): boolean {
+  #acknowledge(entering: readonly IncomingMessage[]): boolean {
     const last = this.#last;
     this.#endBatch();
-    return last === null || last.id === END_ID || this.#ports.acknowledge(last);
+    return last === null || last.id === END_ID || this.#ports.acknowledge(this.isCumulative ? [last] : entering);
   }
 
   #endBatch(): void {

@@ -19,6 +19,8 @@ export class BrokerAbilities {
   /** A SEND subscribes the connection to the temporary queue in its `reply-to`. */
   readonly subscribesToReplies: boolean;
   readonly hasStreams: boolean;
+  /** With `ack:client`, an ACK also covers the earlier messages of the connection's other subscriptions. */
+  readonly sharesCumulativeAcks: boolean;
   /** This connection may use keys: its user is not restricted. */
   readonly permitsKeys: boolean;
   /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
@@ -35,7 +37,9 @@ export class BrokerAbilities {
     const server = connection.connectedHeader('server');
     this.#server = server || 'this broker';
     this.isLockstep = /^lockstep\/(?!0\.\d\.)/.test(server);
-    this.subscribesToReplies = this.isLockstep || server.startsWith('RabbitMQ/');
+    const isRabbitMq = server.startsWith('RabbitMQ/');
+    this.subscribesToReplies = this.isLockstep || isRabbitMq;
+    this.sharesCumulativeAcks = isRabbitMq;
     this.hasStreams = this.subscribesToReplies;
     this.permitsKeys = connection.connectedHeader('lockstep-keys') === 'true';
     this.continuesAfterRefusal = connection.connectedHeader('on-refusal') === 'continue';

@@ -4,7 +4,7 @@ import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
-import { isDurable } from './topic-gaps.ts';
+import { isDurable, namesDurableQueue } from './topic-gaps.ts';
 import { windowMessagesMax } from './void-deliveries.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { StreamPlace, SubscribeOptions } from './api/receiving.ts';
@@ -43,13 +43,13 @@ export class ClientSubscriptions {
    */
   readonly #ending = new Map<string, Promise<unknown>>();
   readonly #broker: () => BrokerAbilities;
-  readonly #acknowledge: (message: IncomingMessage) => boolean;
+  readonly #acknowledge: (messages: readonly IncomingMessage[]) => boolean;
 
   /** `acknowledge`: see `AutomaticAcksPorts`. */
   constructor(
     clock: ClientClock,
     submit: (request: ClientRequest) => Promise<void>,
-    acknowledge: (message: IncomingMessage) => boolean,
+    acknowledge: (messages: readonly IncomingMessage[]) => boolean,
     broker: () => BrokerAbilities,
   ) {
     this.#broker = broker;
@@ -86,17 +86,22 @@ export class ClientSubscriptions {
       findPrefetch: () => (this.#broker().isLockstep ? windowMessages : null),
       unsubscribe: () => this.#remove(id),
     });
-    const { isLockstep } = this.#broker();
-    if (stream.automaticAcks !== null) stream.automaticAcks.isWindowChosen = isWindowChosen;
+    const { isLockstep, sharesCumulativeAcks } = this.#broker();
+    const { automaticAcks } = stream;
+    if (automaticAcks !== null) {
+      automaticAcks.isWindowChosen = isWindowChosen;
+      automaticAcks.isCumulative = !sharesCumulativeAcks;
+    }
     const more = ack === 'auto' ? automaticAckHeaders(given, isWindowChosen, isLockstep) : given;
-    const headers = subscribeHeaders(call, id, destination, options, more);
+    const headers = subscribeHeaders(call, id, destination, options, more, sharesCumulativeAcks);
     // Lockstep's RECEIPT tells whether the queue is a stream, but RabbitMQ's does not. So the headers of the SUBSCRIBE
     // count too.
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
     );
     stream.isDurable = isDurable(headers);
-    stream.isPlain = isLockstep && !stream.isDurable && !hasHeader(headers, 'x-queue-name');
+    stream.isPlain =
+      isLockstep && !stream.isDurable && !hasHeader(headers, 'x-queue-name') && !namesDurableQueue(destination);
     const onReceipt = (receipt: ReceivedFrame): void =>
       stream.handleReceipt(readOffset(receipt), receipt.header(ORIGIN) ?? null, receipt.header('gap') === 'true');
     const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt } as const;
@@ -222,6 +227,7 @@ function subscribeHeaders(
   destination: string,
   options: SubscribeOptions,
   given: HeaderList,
+  sharesCumulativeAcks: boolean,
 ): HeaderList {
   const { ack = 'client-individual', prefetch = defaultPrefetch } = options;
   const names = ['prefetch-count', 'activemq.prefetchSize'];
@@ -229,7 +235,7 @@ function subscribeHeaders(
   return [
     ['id', id],
     ['destination', destination],
-    ['ack', ack === 'auto' ? 'client' : ack],
+    ['ack', ack !== 'auto' ? ack : sharesCumulativeAcks ? 'client-individual' : 'client'],
     ...limits.map((name) => [name, String(prefetch)] as const),
     ...(options.from === undefined ? [] : startHeaders(call, options.from)),
     ...given.filter(([name]) => name !== 'id'),

@@ -97,7 +97,7 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     this.#subscriptions = new ClientSubscriptions(
       runtime.clock,
       (request) => this.enqueue(request),
-      (message) => this.#acknowledgeNow(message),
+      (messages) => this.#acknowledgeNow(messages),
       () => this.broker,
     );
     this.#openRequests = new OpenRequests(runtime.clock, (request, signal) => this.enqueue(request, signal));
@@ -333,10 +333,10 @@ export abstract class FailoverClient implements Omit<StompClient, keyof JobCalls
     if (frame !== null) this.#connection!.write(frame.command, frame.headers);
   }
 
-  /** The broker ignores an ACK that follows a DISCONNECT. */
-  #acknowledgeNow(message: IncomingMessage): boolean {
-    if (message.epoch === this.#endedEpoch || !this.#isHeld(message)) return false;
-    this.makeRoom(message);
+  /** The messages are from one connection. The broker ignores an ACK that follows a DISCONNECT. */
+  #acknowledgeNow(messages: readonly IncomingMessage[]): boolean {
+    if (messages[0]!.epoch === this.#endedEpoch || !this.#isHeld(messages[0]!)) return false;
+    for (const message of messages) this.makeRoom(message);
     this.flush();
     return true;
   }

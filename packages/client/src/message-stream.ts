@@ -17,7 +17,7 @@ interface Reader {
 
 export interface MessageStreamEvents {
   /** See `AutomaticAcksPorts`. */
-  acknowledge(message: IncomingMessage): boolean;
+  acknowledge(messages: readonly IncomingMessage[]): boolean;
   /** Asks the broker for no more messages. Returns false if the broker does not know `drain`, as other products do not. */
   drain(): boolean;
   /** The most messages that the prefetch window can have; null: the broker takes no deliveries back. */
@@ -108,7 +108,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.automaticAcks = new AutomaticAcks(clock, {
       bufferedBytes: () => this.#bufferedBytes,
       isUnstored: (message) => this.isUnstored(message),
-      acknowledge: (message) => events.acknowledge(message),
+      acknowledge: (messages) => events.acknowledge(messages),
       accept: (message) => this.#accept(message),
     });
   }

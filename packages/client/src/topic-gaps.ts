@@ -19,3 +19,9 @@ export function isTopicAddress(destination: string): boolean {
 export function isDurable(headers: HeaderList): boolean {
   return headers.some(([name, value]) => durableNames.has(name) || (name === 'auto-delete' && value === 'false'));
 }
+
+/** Whether a SUBSCRIBE's destinations include the queue of a durable subscription, whose messages name their topics. */
+export function namesDurableQueue(destination: string): boolean {
+  // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
+  return /(?:^|,)\s*\/dsub\//.test(destination);
+}

@@ -142,3 +142,11 @@ t.test('the program cannot settle a message again, and the end of a browse gets 
   t.equal((await messages.next()).value!.id, '0');
   t.same(broker.said, ['ACK ack-1']);
 });
+
+t.test('at RabbitMQ each message gets its own ACK, because a cumulative one covers all subscriptions', async (t) => {
+  const { broker, subscribe, deliver, take } = await start('/topic/a', {}, { server: 'RabbitMQ/3.10.8' });
+  t.equal(subscribe.header('ack'), 'client-individual');
+  await deliver(upTo(3));
+  t.same(broker.said, ['ACK ack-1', 'ACK ack-2', 'ACK ack-3']);
+  t.same(await take(3), upTo(3));
+});
