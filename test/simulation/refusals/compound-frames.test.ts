@@ -7,6 +7,7 @@ const [full, waiting] = ['/queue/full', '/queue/waiting'];
 const policies = [
   { match: full, maxMessages: 2, whenFull: 'reject' },
   { match: waiting, maxMessages: 1, whenFull: 'wait' },
+  { match: '/queue/held.>', maxMessages: 3, whenFull: 'wait' },
   { match: '/queue/collector', maxMessages: 2, whenFull: 'reject-publish', topics: ['/topic/full'] },
 ];
 const transaction = 't';
@@ -47,6 +48,31 @@ await t.test('a transaction whose COMMIT waits for room is not idle', async (t) 
   await site.pass(5000);
   await (await site.connect('close')).ask('SUBSCRIBE', { id: 's', destination: waiting });
   t.equal(await client.outcomeOf(commit), 'ok');
+});
+
+await t.test('messages that wait behind a SUBSCRIBE count towards the limit of their queue', async (t) => {
+  const subscriptions = {
+    durable: { destination: '/topic/news', durable: 'true', 'auto-delete': 'false' },
+    browser: { destination: '/queue/browsed', browser: 'true' },
+    stream: { destination: '/queue/events', 'x-queue-type': 'stream' },
+  };
+  for (const [name, subscription] of Object.entries(subscriptions))
+    for (const inTransactions of [false, true]) {
+      const [client, destination] = [await site.connect('continue'), `/queue/held.${name}.${inTransactions}`];
+      const subscribed = client.write('SUBSCRIBE', { id: 's', ...subscription });
+      const receipts = Array.from({ length: 9 }, (_, i) => {
+        if (!inTransactions) return client.write('SEND', { destination });
+        client.peer.send('BEGIN', { transaction: String(i) });
+        client.peer.send('SEND', { transaction: String(i), destination });
+        return client.write('COMMIT', { transaction: String(i) });
+      });
+      t.equal(await client.outcomeOf(subscribed), 'ok');
+      await site.pass(500);
+      t.equal((await site.browse(destination)).length, 3, destination);
+      await (await site.connect('close')).ask('SUBSCRIBE', { id: 's', destination });
+      t.same(await client.outcomesOf(receipts), Array(9).fill('ok'), 'the others follow when there is room');
+      await client.ask('DISCONNECT', {});
+    }
 });
 
 await t.test('with ack:client, the next ACK does not take a message whose settlement was refused', async (t) => {

@@ -100,7 +100,7 @@ interface MessageRun {
  */
 export class ProposalSequence {
   readonly publications: PendingPublications;
-  /** The messages in flight by queue, counted while any queue has a limit. */
+  /** The messages in flight by queue, counted while any queue has a limit. `RequestGate` adds those that it holds. */
   readonly queueAmounts: QueueAmounts = new Map();
   /** The present master has accepted the numbers up to this one for its log. */
   accepted = 0;

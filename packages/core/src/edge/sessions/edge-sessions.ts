@@ -158,6 +158,7 @@ export class EdgeSessions {
   #endSession(session: EdgeSession, how: 'clean' | 'lost'): void {
     session.end();
     this.#sessions.delete(session.id);
+    this.gate.endSession(session);
     this.#parts.advisories.endSession(session.id);
     this.#subscriptions.end(session, how);
     this.temporaries.endSession(session);

@@ -11,6 +11,7 @@ import {
 import { requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
 import type { Declaration } from '../../model/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
+import { addAmount, subtractAmount } from '../../model/destinations/queue-amounts.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
 import { Fifo } from '../../model/fifo.ts';
 import type { Refusal, Request } from '../../model/requests.ts';
@@ -83,7 +84,16 @@ export class RequestGate {
     const gate = session.gate === 'closed' ? this.#gateOf(session) : null;
     if (gate === null || request.type === 'confirmClient' || (gate.held.size === 0 && this.#mayJoin(gate, request)))
       this.#run(session, request, effects);
-    else gate.held.push(copyRequest(request));
+    else {
+      gate.held.push(copyRequest(request));
+      this.#count(request, 1);
+    }
+  }
+
+  /** The session has ended, and its held requests never take effect. */
+  endSession(session: EdgeSession): void {
+    const gate = this.#gates.get(session);
+    while (gate !== undefined && gate.held.size > 0) this.#takeHeld(gate);
   }
 
   /**
@@ -115,7 +125,7 @@ export class RequestGate {
       else if (first !== null) this.#run(session, first, effects);
       else if (refusal !== null) this.#refuseExpiring(session, refusal, effects);
       while (held.size > 0 && !session.hasEnded && this.#mayPass(session, held.peek()!))
-        this.#run(session, held.shift()!, effects);
+        this.#run(session, this.#takeHeld(gate), effects);
     }
     this.#opened = [];
   }
@@ -155,6 +165,24 @@ export class RequestGate {
       request.transaction.refusal ??= refusal;
       this.#sessions.handle(session, request, effects);
     } else if ('token' in request) this.#sessions.refuse(session, request.token, refusal, effects);
+  }
+
+  #takeHeld({ held }: Gate): Request {
+    const request = held.shift()!;
+    this.#count(request, -1);
+    return request;
+  }
+
+  /** Held messages count as in flight. Otherwise their client could send any number of them to a queue with a limit. */
+  #count(request: Request, change: 1 | -1): void {
+    const { queueAmounts } = this.#parts.sequence;
+    const sends = request.type === 'commit' ? request.sends : request.type === 'send' ? [request] : [];
+    for (const { destination, message } of sends) {
+      const size = message.headerBlock.length + message.body.length;
+      for (const queue of splitComposite(destination))
+        if (change === 1) addAmount(queueAmounts, queue, 1, size);
+        else subtractAmount(queueAmounts, queue, size);
+    }
   }
 
   #mayPass(session: EdgeSession, request: Request): boolean {
@@ -226,11 +254,12 @@ export class RequestGate {
 
   /** The master has refused the expiry of a SEND. Refuses that SEND, which is the next held request. */
   #refuseExpiring(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void {
-    const { held } = this.#gateOf(session);
+    const gate = this.#gateOf(session);
+    const { held } = gate;
     while (held.peek()?.type === 'expireQueue') held.shift();
     const next = held.peek();
     if (next?.type !== 'send') return this.#sessions.close(session, refusal, effects);
-    held.shift();
+    this.#takeHeld(gate);
     this.#sessions.refuse(session, next.token, refusal, effects);
   }
 
