@@ -57,6 +57,10 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
   ];
   await complete(site, producer, frames.join(''));
   (await connectTo(site, slave, 'client-id:flooder\n')).say(sendFrames('/queue/full'));
+  const departed = await connectTo(site, slave, '', 'ann');
+  await complete(site, departed, sendFrames('/queue/abandoned', 2));
+  await complete(site, producer, sendFrames('/queue/abandoned'));
+  departed.drop();
   await site.ask(slave, 'POST /api/v1/queues/paused/pause');
   await site.until('the last message', () => messagesOf(worker, '/queue/groups').length > 0);
   await complete(site, worker, subscribeFrame('/queue/groups', oneAtATime, 'second'));
@@ -80,6 +84,12 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
       reasons: ['queue-full'],
       alarm: 'queue-full',
       text: /Waiting to send: .*client-id flooder/,
+    },
+    {
+      subject: '/queue/abandoned',
+      reasons: ['queue-full'],
+      alarm: 'queue-full',
+      text: /Largest senders: 2 messages from ended connections such as session .*user ann\), 1 message from session/,
     },
     { subject: '/topic/behind', reasons: ['subscriber-behind'], alarm: 'subscriber-slow', text: culprit },
     { subject: '/topic/deaf', reasons: ['slow-socket'], alarm: 'subscriber-slow' },
@@ -110,6 +120,7 @@ const clients: Scene = {
     destinations: [
       { match: '/queue/stream.>', stream: true },
       { match: '/queue/full', maxMessages: 3 },
+      { match: '/queue/abandoned', maxMessages: 3 },
       { match: '/queue/limited', rateLimit: 1, rateLimitPeriod: '1h', alarmAfter: '1m' },
       { match: '/queue/strict', strictGroupOrder: true },
       { match: '/queue/later', alarmAfter: 0 },

@@ -4,6 +4,7 @@ import type { Clock, InputScheduler, SessionId } from '@lockstep/kernel';
 
 import { SessionOutbox } from '../runner/session-outbox.ts';
 import type { LocalConnection } from '../admin/client-service.ts';
+import type { DestinationSender } from '../explain/types.ts';
 import { EndedProducers } from '../watch/ended-producers.ts';
 import type { Traffic } from '../watch/traffic.ts';
 
@@ -34,6 +35,7 @@ export interface ClientSessionsOptions {
 
 /** Limits the destinations and the producers that are listed as waiting. */
 const waitingMax = 10;
+const sendersMax = 3;
 
 /** The sessions of this node's clients. */
 export class ClientSessions {
@@ -114,6 +116,18 @@ export class ClientSessions {
       .take(waitingMax)
       .map(({ session }) => session)
       .toArray();
+  }
+
+  /** Returns the clients that have sent the most messages to the destination, also those that have left. */
+  largestSenders(destination: string): readonly DestinationSender[] {
+    const senders = [...this.#ended.sendersTo(destination)];
+    for (const { session, endpoint, traffic } of this.#outboxes.values()) {
+      const messages = traffic.countSentTo(destination);
+      if (messages === 0) continue;
+      const { client, user, clientId } = endpoint;
+      senders.push({ session, client, ...(user && { user }), ...(clientId && { clientId }), messages });
+    }
+    return senders.sort((one, other) => other.messages - one.messages).slice(0, sendersMax);
   }
 
   addressOf(session: SessionId): string | null {

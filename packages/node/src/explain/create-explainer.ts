@@ -37,6 +37,7 @@ export function createExplainer(parts: NodeParts, links: AskableLinks, trendOf: 
     memoryWait: () => runner.memory.waitReason,
     client: (session) => runner.sessions.client(session),
     waitingFor: (destination) => runner.sessions.waitingFor(destination),
+    largestSenders: (destination) => runner.sessions.largestSenders(destination),
     leaseLeftMs: (member) => runner.masterService.leaseLeftMs(member),
     intake: () => ({
       storeBytes: broker.replica.storeBytes,

@@ -87,6 +87,8 @@ export interface ExplainerPorts {
   readonly client: (session: SessionId) => ClientFacts | null;
   /** See `ClientSessions.waitingFor`. Absent: no producer waits. */
   readonly waitingFor?: (destination: string) => readonly SessionId[];
+  /** See `ClientSessions.largestSenders`. Absent: there are none. */
+  readonly largestSenders?: (destination: string) => NonNullable<NodeClientsView['senders']>;
   readonly leaseLeftMs: (node: string) => number | null;
   readonly intake: () => IntakeUsage;
   readonly links: AskableLinks;
@@ -390,7 +392,9 @@ export class Explainer {
       const { address = null, ...facts } = this.#ports.client(session) ?? {};
       return { ...facts, session, client: address };
     });
-    return { ...this.#nodeView(), total: all.length, subscriptions, drops, ...(producers.length > 0 && { producers }) };
+    const senders = this.#ports.largestSenders?.(destination) ?? [];
+    const sending = { ...(producers.length > 0 && { producers }), ...(senders.length > 0 && { senders }) };
+    return { ...this.#nodeView(), total: all.length, subscriptions, drops, ...sending };
   }
 
   /** This node's view without subscriptions. */

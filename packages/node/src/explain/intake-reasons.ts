@@ -5,9 +5,9 @@ import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedQuota } from 
 import { formatClient } from './consumer-text.ts';
 import type { IntakeUsage } from './explain-input.ts';
 import type { NodeClientsView, Reason } from './types.ts';
-import { formatByteCount } from './wording.ts';
+import { formatByteCount, formatQuantity } from './wording.ts';
 
-/** The number of waiting producers that a reason names. */
+/** The number of waiting producers, and of senders, that a reason names. */
 const producersMax = 3;
 
 /** The code of the reason, and of the alarm, for a quota of the admission. */
@@ -114,8 +114,21 @@ export function queueLimitReasons(
   const named =
     waiting.slice(0, producersMax).map(formatClient).join(', ') + (waiting.length > producersMax ? ' and more' : '');
   const senders = waiting.length === 0 ? '' : ` Waiting to send: ${named}.`;
-  const text = `${effect}: it holds ${held}${besides}.${senders}${later} Consume or purge messages, or raise the limit in its policy`;
+  const text = `${effect}: it holds ${held}${besides}.${senders}${formatLargestSenders(nodes)}${later} Consume or purge messages, or raise the limit in its policy`;
   return [{ code: 'queue-full', text, depth, bytes, whenFull, ...(waiting[0] && { session: waiting[0].session }) }];
+}
+
+/** The client that has filled a queue may have given up long ago, while others wait in its place. */
+function formatLargestSenders(nodes: readonly NodeClientsView[]): string {
+  const named = nodes
+    .flatMap(({ node, senders = [] }) => senders.map((one) => ({ ...one, node })))
+    .sort((one, other) => other.messages - one.messages)
+    .slice(0, producersMax)
+    .map((one) => {
+      const ended = one.isEnded === true ? 'ended connections such as ' : '';
+      return `${formatQuantity(one.messages, 'message')} from ${ended}${formatClient(one)}`;
+    });
+  return named.length === 0 ? '' : ` Largest senders: ${named.join(', ')}.`;
 }
 
 /** Names the first of a topic's durable subscriptions and bound queues that refuses its messages. */

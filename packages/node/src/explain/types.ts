@@ -131,9 +131,17 @@ export interface NodeClientsView {
   readonly drops: readonly TopicDropView[];
   /** Some of its clients whose SENDs to the destination wait; absent: none. */
   readonly producers?: readonly WaitingProducer[];
+  /** Its clients that have sent the most messages to the destination; absent: none. */
+  readonly senders?: readonly DestinationSender[];
 }
 
 export type WaitingProducer = Pick<NodeSubscription, 'session' | 'client' | 'user' | 'clientId' | 'protocol'>;
+
+export interface DestinationSender extends WaitingProducer {
+  readonly messages: number;
+  /** It stands for the ended connections of one user and machine, of which `session` was the first. */
+  readonly isEnded?: true;
+}
 
 /** The subscriptions of some nodes. */
 export interface SubscriptionsInput {

@@ -57,6 +57,7 @@ import type { DestinationRule } from '../settings/destination-policies.ts';
 import { parseDestination } from '../explain/subject.ts';
 import type {
   Departures,
+  DestinationSender,
   Explanation,
   MessageCopy,
   NodeClientsView,
@@ -393,6 +394,7 @@ export const isClientsView: JsonCheck<NodeClientsView> = withSomeFields<NodeClie
   ),
   drops: arrayOf(isTopicDrop),
   producers: orAbsent(arrayOf(withSomeFields<WaitingProducer>({ session: isText }))),
+  senders: orAbsent(arrayOf(withSomeFields<DestinationSender>({ session: isText, messages: isCount }))),
 });
 export const isDepartures: JsonCheck<Departures> = withFields({
   links: arrayOf(

@@ -33,10 +33,15 @@ export class DestinationMeters {
     this.#lastMeter?.count(time);
   }
 
-  /** Adds the recent counts of others. */
+  /** Adds the counts of others. */
   addAll(others: DestinationMeters, time: TrafficTime): void {
     for (const [destination, meter] of others.#meters)
-      if (meter.recent(time) > 0) (this.#meters.get(destination) ?? this.#add(destination, time))?.add(meter, time);
+      (this.#meters.get(destination) ?? this.#add(destination, time))?.add(meter, time);
+  }
+
+  /** All messages for the destination since it has got its place. */
+  totalOf(destination: string): number {
+    return this.#meters.get(destination)?.total ?? 0;
   }
 
   /** A quiet destination stays until another one needs its place. */

@@ -2,6 +2,7 @@ import type { SessionEndpoint, TrafficTime } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
 import type { LocalConnection } from '../admin/client-service.ts';
+import type { DestinationSender } from '../explain/types.ts';
 import { SessionTraffic } from './session-traffic.ts';
 
 /** Limits the producers that a node remembers. The one that has been silent longest makes room. */
@@ -13,8 +14,8 @@ interface EndedProducer extends Pick<LocalConnection, 'session' | 'client' | 'us
 }
 
 /**
- * Counts the recent messages of connections that have ended, so that operators find a program that connects for each
- * message. Connections of one user from one machine count as one producer.
+ * Counts the messages of connections that have ended, so that operators find a program that connects for each message,
+ * or has left a full queue behind. Connections of one user from one machine count as one producer.
  */
 export class EndedProducers {
   readonly #producers = new Map<string, EndedProducer>();
@@ -33,6 +34,14 @@ export class EndedProducers {
     this.#producers.delete(key);
     this.#producers.set(key, producer);
     if (this.#producers.size > producersMax) this.#producers.delete(this.#producers.keys().next().value!);
+  }
+
+  /** Those that have sent to the destination, however long ago. */
+  *sendersTo(destination: string): Generator<DestinationSender, void> {
+    for (const { session, client, user, traffic } of this.#producers.values()) {
+      const messages = traffic.countSentTo(destination);
+      if (messages > 0) yield { session, client, ...(user && { user }), messages, isEnded: true };
+    }
   }
 
   /** Lists those that have sent in the last seconds. `session` is the first of a producer's sessions. */

@@ -56,6 +56,11 @@ export class SessionTraffic {
     return this.#destinations?.destinations ?? [];
   }
 
+  /** The messages that the client has sent to one of its `destinations`. */
+  countSentTo(destination: string): number {
+    return this.#destinations?.totalOf(destination) ?? 0;
+  }
+
   rates(time: TrafficTime): ConnectionRates {
     return {
       inPerSecond: this.#received?.rate(time) ?? 0,
