@@ -201,3 +201,29 @@ t.test("a JMS map of ActiveMQ's topic is not passed off as whole, and empty mess
     remedy: /forward the topic to a queue/,
   });
 });
+
+t.test("a JMS stream of ActiveMQ's queue is not passed off as whole", async (t) => {
+  const local = await LinkedLockstep.start(t, remote, { duplex: true });
+  const sender = await client(t, remote);
+  const there = await (await JmsClient.connect(startJava(t, '6'), `tcp://127.0.0.1:${openWirePort}`)).session();
+  // After an object that ActiveMQ cannot convert, the link converts each message by itself.
+  for (const [name, before] of [
+    ['streams', []],
+    ['browsed-streams', ['object']],
+  ] as const) {
+    const queue = `/queue/${name}`;
+    await sendKinds(sender, queue, [...before, '']);
+    const [stream, map] = [await there.jms.createStreamMessage(), await there.jms.createMapMessage()];
+    await stream.writeObject('red');
+    await map.setObject('colour', 'red');
+    for (const content of [await there.jms.createBytesMessage(), map, stream, 'last']) await there.send(name, content);
+    const here = await Collector.of(await local.client(), queue);
+    await until('all messages', () => here.messages.length >= 5);
+    t.same(
+      here.messages.map(({ headers }) => headers['x-lockstep-body'] ?? 'whole').toSorted(),
+      ['unknown', 'whole', 'whole', 'whole', 'whole'],
+      queue,
+    );
+    await local.alarm(queue, /content of stream messages.*\(1 message\)/);
+  }
+});

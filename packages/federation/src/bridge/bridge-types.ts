@@ -97,7 +97,7 @@ export interface RemoteDelivery<M> {
   readonly bytes: number;
   /** Only from an ActiveMQ: it has no body, and may be a map or object message that was not converted. */
   readonly lacksBody?: boolean;
-  /** It lacks a body, is of a topic, and nothing shows that it had none. Its headers say so. */
+  /** It lacks a body, and nothing shows that it had none. Its headers say so. */
   readonly isBodyUnknown?: boolean;
   /** Only from an ActiveMQ: the message was sent to another destination, or to a list, and may have further copies. */
   readonly isCopy?: boolean;
@@ -245,7 +245,7 @@ type ObstacleKind =
   | 'missed'
   /** ActiveMQ cannot convert some object messages of a queue. The others are fetched. */
   | 'unconvertible'
-  /** Some messages of an ActiveMQ's topic have arrived without a body, and may have had one. */
+  /** Some messages of an ActiveMQ have arrived without a body, and may have had one. */
   | 'unknown-body'
   /** The link has no durable subscription to a topic that is wanted durably. An ordinary one serves in its place. */
   | 'not-durable'

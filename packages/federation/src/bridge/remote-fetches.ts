@@ -24,9 +24,9 @@ import type { WantedSubscription } from './remote-subscriptions.ts';
 
 /** How long a failure of reply addresses is reported. */
 const reportedMs = 60_000;
-/** How long messages that may have lost their bodies are reported, and for how many topics. */
+/** How long messages that may have lost their bodies are reported, and for how many destinations. */
 const unknownBodiesMs = 600_000;
-const unknownBodyTopicsMax = 100;
+const unknownBodyDestinationsMax = 100;
 /**
  * At an ActiveMQ, an ordinary subscription continues this long beside its durable successor, so that the messages on
  * their way arrive. RabbitMQ has no message ids by which the link could drop the second copies.
@@ -71,7 +71,7 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #topicTransfers = new RecentIds();
   /** The last failure of a reply address; null: there was none. */
   #replyFailure: { readonly cause: string; readonly atMs: number } | null = null;
-  /** By topic: the messages with `isBodyUnknown`, and when the last one came. The latest topic is last. */
+  /** By destination: the messages with `isBodyUnknown`, and when the last one came. The latest one is last. */
   readonly #unknownBodies = new Map<string, { readonly count: number; readonly atMs: number }>();
   /** The names and patterns that `#ordinary` should have. */
   #ordinaryNames: ReadonlySet<string> = new Set();
@@ -438,12 +438,12 @@ export class RemoteFetches<M extends BridgedMessage> {
     }
   }
 
-  #countUnknownBody(topic: string, nowMs: number): void {
-    const topics = this.#unknownBodies;
-    const count = (topics.get(topic)?.count ?? 0) + 1;
-    topics.delete(topic);
-    topics.set(topic, { count, atMs: nowMs });
-    if (topics.size > unknownBodyTopicsMax) topics.delete(topics.keys().next().value!);
+  #countUnknownBody(destination: string, nowMs: number): void {
+    const counts = this.#unknownBodies;
+    const count = (counts.get(destination)?.count ?? 0) + 1;
+    counts.delete(destination);
+    counts.set(destination, { count, atMs: nowMs });
+    if (counts.size > unknownBodyDestinationsMax) counts.delete(counts.keys().next().value!);
   }
 }
 

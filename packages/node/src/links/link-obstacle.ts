@@ -43,11 +43,15 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
         `leaves object messages of ${destination} at ActiveMQ, which cannot convert them to JSON`,
         `start a consumer for them at ActiveMQ; or ${trustClass}. The other messages pass`,
       );
-    case 'unknown-body':
+    case 'unknown-body': {
+      const [kinds, forwarding] = isTopic(destination)
+        ? ["a topic's map, object and stream", 'let ActiveMQ forward the topic to a queue, and fetch that; or ']
+        : ['stream', ''];
       return incoming(
-        `has fetched JMS messages of ${destination} without a body, and marked them \`x-lockstep-body:unknown\`: ActiveMQ leaves out the content of a topic's map, object and stream messages`,
-        'let ActiveMQ forward the topic to a queue, and fetch that; or send text or bytes messages, also for an empty body. This alarm ends ten minutes after the last such message',
+        `has fetched JMS messages of ${destination} without a body, and marked them \`x-lockstep-body:unknown\`: ActiveMQ leaves out the content of ${kinds} messages`,
+        `${forwarding}send the content as text or bytes, and an empty body as a bytes message. This alarm ends ten minutes after the last such message`,
       );
+    }
     case 'not-durable':
       return incoming(
         `has no durable subscription to ${destination} at the other broker, so durable subscribers here miss its messages while the link is down`,

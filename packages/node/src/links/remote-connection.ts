@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
-import { isDeletedTemporaryError, isNamedTopic, isTemporary } from '@lockstep/kernel';
+import { isDeletedTemporaryError, isTemporary } from '@lockstep/kernel';
 import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
@@ -277,7 +277,7 @@ export class RemoteConnection {
     };
     // ActiveMQ gives only a bytes message a `content-length`.
     const lacksBody = replies !== null && frame.body.length === 0 && !frame.hasContentLength;
-    const isBodyUnknown = lacksBody && isNamedTopic(destination) && mayBeStructured(frame);
+    const isBodyUnknown = lacksBody && mayBeStructured(frame);
     // The digests tell apart messages to which a JMS property has given the same id. Only ActiveMQ needs them.
     const delivery = {
       subscription,
