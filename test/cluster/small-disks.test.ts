@@ -21,7 +21,14 @@ const mebibyte = 1024 * 1024;
 const diskMebibytes = 128;
 const bodyBytes = 32 * 1024;
 const destination = '/queue/backlog';
+const [operator, former] = ['root:secret', 'former:secret'];
 const refusal = 'the disk is full on a slave that the majority needs';
+
+const withOperator: ProcessClusterOptions = {
+  launch: { variables: { LOCKSTEP_USERS: `${operator}:lockstep-admins` } },
+  login: operator,
+  config: '',
+};
 
 function resize({ data }: ProcessNode, mebibytes: number): void {
   execFileSync('mount', ['-o', `remount,size=${mebibytes}m`, data]);
@@ -31,10 +38,13 @@ function resize({ data }: ProcessNode, mebibytes: number): void {
 class Backlog {
   readonly cluster: ProcessCluster;
   readonly confirmed: number[] = [];
+  readonly #login: Readonly<Record<string, string>>;
   #next = 0;
 
-  private constructor(cluster: ProcessCluster) {
+  private constructor(cluster: ProcessCluster, user: string | undefined) {
     this.cluster = cluster;
+    const [login, passcode] = user?.split(':') ?? [];
+    this.#login = login === undefined ? {} : { login, passcode: passcode! };
   }
 
   static async start(t: Test, options: ProcessClusterOptions = {}): Promise<Backlog> {
@@ -42,7 +52,7 @@ class Backlog {
     t.teardown(() => cluster.stop(!t.passing()));
     await cluster.connected();
     for (const node of cluster.nodes) await cluster.logged(node, /allocated the disk space reserve/);
-    return new Backlog(cluster);
+    return new Backlog(cluster, options.login);
   }
 
   /**
@@ -50,7 +60,7 @@ class Backlog {
    * selects the messages that go to `/queue/logs` instead.
    */
   async send(node: ProcessNode, count = Infinity, isLog = (_number: number) => false): Promise<string | null> {
-    const client = await ReceiptClient.accepted(node.stompPort);
+    const client = await ReceiptClient.accepted(node.stompPort, this.#login);
     let refused: string | null = null;
     for (let left = count; left > 0 && refused === null; left -= 64) {
       const numbers = Array.from({ length: Math.min(left, 64) }, () => this.#next++);
@@ -69,7 +79,7 @@ class Backlog {
   /** Acknowledges each confirmed message by itself, and checks that they arrive in order. */
   async drain(t: Test, node: ProcessNode): Promise<void> {
     const expected = this.confirmed.splice(0);
-    const client = await ReceiptClient.accepted(node.stompPort);
+    const client = await ReceiptClient.accepted(node.stompPort, this.#login);
     await client.subscribe(destination, { ack: 'client-individual', 'prefetch-count': 100 });
     const got: number[] = [];
     while (got.length < expected.length) {
@@ -155,24 +165,35 @@ async function replaceBacklog(t: Test, isKilled: boolean): Promise<void> {
   t.notMatch(cluster.log(c), 'not enough disk space');
 }
 
-/** The slave c has paused. It cannot learn that a user was added or removed, so its admin port must not rely on its own. */
+function runAt({ adminPort }: ProcessNode, command: string, user = operator): ReturnType<typeof lockstep> {
+  return lockstep(...command.split(' '), '--admin', `http://${user}@127.0.0.1:${adminPort}`);
+}
+
+async function untilPaused(master: ProcessNode): Promise<void> {
+  await until('the master to know of the pause', async () =>
+    /^c .* PAUSED/m.test((await runAt(master, 'members')).stdout),
+  );
+}
+
+/** The slave c has paused. It cannot learn that `former` was removed, so its admin port must not rely on its users. */
 async function checkPausedIsBehind(t: Test, cluster: ProcessCluster): Promise<void> {
   const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
-  const at = (node: ProcessNode, command: string): ReturnType<typeof lockstep> =>
-    lockstep(...command.split(' '), '--admin', `127.0.0.1:${node.adminPort}`);
+  const refused = { stderr: /has paused because its disk is full/ };
   for (const command of ['queues', 'settings', 'purge backlog', 'users add eve --password secret'])
-    t.match(await at(c, command), { stderr: /has paused because its disk is full/ }, command);
-  t.match((await at(c, 'alarms')).stdout, 'disk-full');
-  await until('the master to know', async () => /^c .* PAUSED/m.test((await at(a, 'members')).stdout));
-  t.match(await at(a, 'members remove b'), { stderr: /would need node c, whose disk is full/ });
+    t.match(await runAt(c, command, former), refused, command);
+  t.match((await runAt(c, 'alarms')).stdout, 'disk-full');
+  await untilPaused(a);
+  t.match(await runAt(a, 'members remove b'), { stderr: /would need node c, whose disk is full/ });
 }
 
 /** The master and the slave b have four times the disk of the slave c, which restarts while it is full. */
 async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number): Promise<void> {
-  const backlog = await Backlog.start(t, { dataBytes: 4 * mebibytes * mebibyte });
+  const backlog = await Backlog.start(t, { dataBytes: 4 * mebibytes * mebibyte, ...withOperator });
   const { cluster } = backlog;
   const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   await backlog.makeMaster(a);
+  t.match(await runAt(a, 'users add former --group lockstep-admins --password secret'), { code: 0 });
+  await until('node c to know the user', async () => (await runAt(c, 'queues', former)).code === 0);
   await cluster.kill(c, 'SIGTERM');
   rmSync(join(c.data, 'reserve'));
   resize(c, mebibytes);
@@ -188,6 +209,7 @@ async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number): 
     await until('node c to name its disk as the reason why it is not ready', async () =>
       (await (await cluster.ask(c, '/readyz')).text()).includes('the disk of this node is full'),
     );
+    if (left === restarts) t.match(await runAt(a, 'users remove former --yes'), { code: 0 });
     await checkPausedIsBehind(t, cluster);
     if (left === 0) break;
     await cluster.kill(c);
@@ -197,9 +219,16 @@ async function overfillSmallDisk(t: Test, mebibytes: number, restarts: number): 
   await backlog.drain(t, a);
   await cluster.settled();
   await until('a RECEIPT at node c', async () => (await backlog.send(c, 10).catch(() => 'closed')) === null);
+  t.match(await runAt(c, 'queues', former), { stderr: /login|password/ }, 'node c has learned of the removal');
   await backlog.makeMaster(c);
   await backlog.drain(t, c);
   t.equal(c.process, child, 'node c has returned without a start');
+  if (isShortRun) return;
+  await backlog.makeMaster(a);
+  t.equal(await backlog.send(a, (1.25 * mebibytes * mebibyte) / bodyBytes), null);
+  await untilPaused(a);
+  t.match(await runAt(a, 'members remove c'), { code: 0 }, 'the paused member can be removed');
+  t.equal(await backlog.send(a, 1), null);
 }
 
 if (mayMount()) {
