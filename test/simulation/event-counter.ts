@@ -16,6 +16,7 @@ const logEvents: readonly (readonly [name: string, text: RegExp])[] = [
   ],
   ['compactions', /^compacted$/],
   ['disk space reserves released', /^the disk is full: released the disk space reserve/],
+  ['slaves paused by a full disk', /the disk is full: this node stores no further entries/],
   ['SENDs refused because of a full disk', /: SENDs are refused until disk space is available again/],
   ['disk space available again', /^disk space is available again/],
   ['no disk space for a snapshot or old segments', /^(?:no room on the disk|not enough disk space) /],

@@ -59,6 +59,7 @@ export const rareStates: readonly string[] = [
   'SENDs to a full queue',
   'sessions kept during a fail-over',
   'silent leaders',
+  'slaves paused by a full disk',
   'snapshots installed',
   'snapshots interrupted by a crash',
   'snapshots: live records fetched',
