@@ -475,23 +475,28 @@ await t.test(
   },
 );
 
-await t.test('after a fail-over, Atomikos can go on sending beside a consumer that it does not use', async (t) => {
-  const join = await Join.start(t, true);
-  const { receiver, name } = join;
-  receiver.format = atomikosFormat;
-  await join.untilBuffered();
-  await Promise.all([receiver.recover(), join.line.holdAt('RECOVER').then(() => join.line.cut())]);
-  await join.untilBuffered();
-  let attempts = 0;
-  await until('a branch to commit', async () => {
-    const branch = `${name} ${attempts++}`;
-    await receiver.within(branch, async (session) => session.send(`${name}.out`, 'request'));
-    return (await receiver.commitInOnePhase(branch)) === 'XA_OK';
+for (const sent of [['request'], []]) {
+  const work = sent.length > 0 ? 'sending' : 'polling';
+  await t.test(`after a fail-over, Atomikos can go on ${work} beside a consumer that it does not use`, async (t) => {
+    const join = await Join.start(t, true);
+    const { receiver, name } = join;
+    receiver.format = atomikosFormat;
+    await join.untilBuffered();
+    await Promise.all([receiver.recover(), join.line.holdAt('RECOVER').then(() => join.line.cut())]);
+    await join.untilBuffered();
+    let attempts = 0;
+    await until('a branch to commit', async () => {
+      const branch = `${name} ${attempts++}`;
+      await receiver.within(branch, async (session) => {
+        for (const text of sent) await session.send(`${name}.out`, text);
+      });
+      return (await receiver.commitInOnePhase(branch)) === 'XA_OK';
+    });
+    t.strictSame(await join.results(), { orders: 2, sent });
+    t.match(receiver.session.client.heard, [{ message: /Create it again/ }]);
+    await receiver.session.client.close();
   });
-  t.strictSame(await join.results(), { orders: 2, sent: ['request'] });
-  t.match(receiver.session.client.heard, [{ message: /Create it again/ }]);
-  await receiver.session.client.close();
-});
+}
 
 await t.test("only a group in `xaRecovery` sees and finishes another user's branch", async (t) => {
   const [shop, stranger] = [await openXa(slave), await openXa(slave, { login: ['stranger', 'test'] })];

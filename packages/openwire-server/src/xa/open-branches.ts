@@ -201,7 +201,8 @@ export class OpenBranches {
     const obstacle = transaction.findObstacle();
     if (obstacle !== null || transaction.acknowledged.size > 0) return obstacle;
     // Atomikos goes on if `end` throws, which it does before the acknowledgement.
-    if (isOfAtomikos(xid) && this.#silent.hasUnproven(transaction.sendingSession)) return acksMayBeLost;
+    if (isOfAtomikos(xid) && this.#silent.hasUnproven(xid, transaction.sendingSession, () => this.#listRunning()))
+      return acksMayBeLost;
     // This call also begins to watch a silent consumer, which may never get a further message and so a further branch.
     const silence = this.#silent.findObstacle(transaction.sendingSession);
     return transaction.mayBeReplayed && !this.#consumers.isEmpty ? acksMayBeLost : silence;
@@ -255,6 +256,10 @@ export class OpenBranches {
     }
     this.#byXid.clear();
     this.#idle.clear();
+  }
+
+  #listRunning(): readonly OpenBranch[] {
+    return [...this.#byXid.values()].filter(({ endId }) => endId === null);
   }
 
   /**

@@ -5,6 +5,13 @@ import type { JmsConsumer } from '../session/jms-consumer.ts';
 import type { JmsConsumers } from '../session/jms-consumers.ts';
 import type { JmsContext } from '../session/jms-context.ts';
 
+/** The first branch that has failed because of a consumer. */
+interface FirstFailure {
+  readonly xid: string;
+  /** The branches that had not ended then: see `OpenBranch`. */
+  readonly running: readonly { readonly endId: number | null }[];
+}
+
 /** A manager that has ended a branch finishes it within this time, unless it has given the branch up. */
 const graceMs = 1000;
 
@@ -28,7 +35,7 @@ export class SilentConsumers {
   readonly #hasEndedBranch: () => boolean;
   readonly #acknowledging = new WeakSet<JmsConsumer>();
   readonly #closed = new WeakSet<JmsConsumer>();
-  readonly #failedOnce = new WeakSet<JmsConsumer>();
+  readonly #firstFailures = new WeakMap<JmsConsumer, FirstFailure>();
   #timer: Timer | null = null;
 
   /** `hasEndedBranch`: whether an open branch has ended without acknowledgements. */
@@ -59,14 +66,16 @@ export class SilentConsumers {
 
   /**
    * Whether a consumer may have made `end` throw, in a branch whose sends are of that session. A consumer that has just
-   * been rolled back acknowledges next. If the session only sends instead, all its branches would fail, so the consumer
-   * is closed at the second one.
+   * been rolled back acknowledges next. If nobody uses it any more, all branches would fail, so it is closed at a further
+   * failure. A branch without sends may be of another session, so then the running branches must have ended first:
+   * one of them may be working on the consumer's message.
    */
-  hasUnproven(sessionId: number | null): boolean {
+  hasUnproven(xid: string, sessionId: number | null, listRunning: () => FirstFailure['running']): boolean {
     const unproven = this.#listUnproven(sessionId);
-    for (const consumer of sessionId === null ? [] : unproven) {
-      if (this.#failedOnce.has(consumer)) this.#close(consumer);
-      this.#failedOnce.add(consumer);
+    for (const consumer of unproven) {
+      const first = this.#firstFailures.getOrInsertComputed(consumer, () => ({ xid, running: listRunning() }));
+      const isUnused = sessionId !== null || first.running.every(({ endId }) => endId !== null);
+      if (first.xid !== xid && isUnused) this.#close(consumer);
     }
     return unproven.length > 0;
   }
