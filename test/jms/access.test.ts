@@ -81,7 +81,7 @@ for (const version of isShortRun ? (['5.19'] as const) : clientVersions) {
       };
       t.equal(await receiveAs('warehouse', 'first'), 'first');
       await shop.send('topic://news', 'stored');
-      t.equal(await receiveAs('stranger', 'second'), 'second');
+      t.match(await outcomeOfCall(receiveAs('stranger', 'second')), /belongs to another user/);
       t.equal(await receiveAs('warehouse', 'third'), 'stored');
     });
 
