@@ -9,8 +9,10 @@ import type { Draft } from '../src/codec/layouts.ts';
 
 const reconnected = { isFaultTolerant: true, isReconnect: true };
 
-function xidOf(id: number): Draft<'XaTransactionId'> {
-  return { kind: 'XaTransactionId', formatId: 7, globalId: Buffer.of(id), branchQualifier: null };
+const atomikosFormat = Buffer.from('ATOM').readInt32BE();
+
+function xidOf(id: number, formatId = 7): Draft<'XaTransactionId'> {
+  return { kind: 'XaTransactionId', formatId, globalId: Buffer.of(id), branchQualifier: null };
 }
 
 function xa(name: keyof typeof transactionOperations, id = 1): Draft<'TransactionInfo'> {
@@ -123,18 +125,31 @@ t.test('a new branch right after a reconnect is prepared, and ends the replay', 
   t.same(results(bench), ['ok']);
 });
 
-t.test('a newer branch ends the replay if it begins after the answers to all ENDs', async (t) => {
-  for (const [pauseMs, commandId, expected] of [
-    [300, 6, ['ok']],
-    [300, 4, []],
-    [100, 6, []],
+t.test('a newer branch of Atomikos ends the replay if the client has waited for the answer to END', async (t) => {
+  for (const [pauseMs, commandId, format, ends] of [
+    [300, 6, atomikosFormat, true],
+    [300, 4, atomikosFormat, false],
+    [100, 6, atomikosFormat, false],
+    [300, 6, 7, false],
   ] as const) {
     const bench = await TranslationBench.loggedIn(reconnected);
+    const transactionId = xidOf(2, format);
     bench.client(xa('begin'), send, xa('end'));
     await bench.pass(pauseMs);
     bench.commands();
-    bench.client({ ...xa('begin', 2), commandId }, xa('end', 2));
-    t.same(results(bench), expected, `command ${commandId} after ${pauseMs} ms`);
+    bench.client({ ...xa('begin'), transactionId, commandId }, { ...xa('end'), transactionId });
+    t.same(results(bench), ends ? ['ok'] : [], `command ${commandId} of ${format} after ${pauseMs} ms`);
+  }
+});
+
+t.test('a replayed PREPARE does not make the next replayed branch pass for a new one', async (t) => {
+  for (const format of [7, atomikosFormat]) {
+    const bench = await consuming(10, reconnected);
+    let commandId = 5;
+    for (const id of [1, 2])
+      for (const name of ['begin', 'end', 'prepare'] as const)
+        bench.client({ ...xa(name), transactionId: xidOf(id, format), commandId: commandId++ });
+    t.same([await steps(bench), results(bench)], [Array(2).fill('COMMIT abandon'), ['ok', 'ok']], `format ${format}`);
   }
 });
 

@@ -50,8 +50,9 @@ export class OpenBranches {
   readonly #idle = new Set<OpenBranch>();
   /** Those with a probe. */
   readonly #probed = new Set<OpenBranch>();
-  /** The highest id of an END that has got a probe; null: there is none, or the replay is over. */
-  #lastProbedId: number | null = null;
+  /** The probe of the latest END, and the highest id of an END with a probe. */
+  #lastProbe: ReplayProbe | null = null;
+  #highestProbedId = 0;
   /** The branch that has acknowledged each delivery last. */
   readonly #owners = new WeakMap<HeldDelivery, OpenBranch>();
   /** The client has replayed more ended parts than its sessions can have unfinished. */
@@ -78,15 +79,10 @@ export class OpenBranches {
 
   /** Returns null if the connection has too many. */
   begin({ commandId }: CommandHead, xid: string): OpenBranch | null {
-    // A connection whose parts are all finished over others gets no request that would end its replay. But a replay
-    // does not wait for the answers to its ENDs, and its commands are older than those that follow it.
-    if (
-      commandId > (this.#lastProbedId ?? Infinity) &&
-      !this.#probed.values().some(({ probe }) => probe!.isWithholding)
-    ) {
-      this.#lastProbedId = null;
+    // Atomikos may finish all parts of a connection over others, so that no request ends its replay. But a replay does
+    // not wait for the answers to its ENDs, and its commands are older than those that follow it.
+    if (this.#lastProbe?.hasClientWaited === true && commandId > this.#highestProbedId && isOfAtomikos(xid))
       this.#context.restoration.end();
-    }
     const branch = this.#byXid.get(xid) ?? this.#create(xid);
     if (branch === null) return null;
     branch.endId = null;
@@ -137,7 +133,8 @@ export class OpenBranches {
       if (this.#byXid.get(branch.xid) === branch) this.leave(branch, replayed);
     });
     this.#probed.add(branch);
-    this.#lastProbedId = Math.max(this.#lastProbedId ?? 0, command.commandId);
+    this.#lastProbe = branch.probe;
+    this.#highestProbedId = Math.max(this.#highestProbedId, command.commandId);
     branch.probe.withhold(command, whenKnown);
   }
 

@@ -17,6 +17,8 @@ const probeMs = 250;
  *   later, or never                             replayed, or so slow that it passes for replayed
  */
 export class ReplayProbe {
+  /** The answer was held back for the whole time, and no request for the branch came. Only this class sets it. */
+  hasClientWaited = false;
   readonly #context: JmsContext;
   readonly #onReplayed: () => void;
   /** The ENDs without an answer. Each session that has joined the branch sends one. */
@@ -29,17 +31,15 @@ export class ReplayProbe {
     this.#onReplayed = onReplayed;
   }
 
-  get isWithholding(): boolean {
-    return this.#withheld.length > 0;
-  }
-
   /** `whenKnown` calls its argument when the END may be answered. */
   withhold({ commandId, responseRequired }: CommandHead, whenKnown: (answer: () => void) => void): void {
     this.#isFinished = false;
+    this.hasClientWaited = false;
     if (this.#withheld.push({ commandId, responseRequired }) > 1) return;
     this.#after(() =>
       whenKnown(() => {
         if (this.#withheld.length === 0) return;
+        this.hasClientWaited = true;
         this.#answer();
         this.#after(this.#onReplayed);
       }),
