@@ -24,7 +24,7 @@ t.test('the commands of README.md work', async (t) => {
   await first.shows(/5 messages sent/);
   first.type('q');
   await first.shows(/stopping all nodes/);
-  t.match(guide.next('lockstep/client'), 'client.send(');
+  t.match(guide.next('lockstep/client'), 'orders.submit(');
   t.same(guide.rest, [], 'every command was run');
 });
 

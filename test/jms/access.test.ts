@@ -73,11 +73,13 @@ for (const version of isShortRun ? (['5.19'] as const) : clientVersions) {
       const receiveAs = async (user: string, sent: string): Promise<string | null> => {
         const wishes = { login: [user, 'test'], clientId: `desk-${version}` } as const;
         const client = await JmsClient.connect(java, `ssl://127.0.0.1:${port}`, wishes);
-        const subscriber = await (await client.session()).durable('topic://news', 'main');
-        await shop.send('topic://news', sent);
-        const text = await nextText(subscriber);
-        await client.close();
-        return text;
+        try {
+          const subscriber = await (await client.session()).durable('topic://news', 'main');
+          await shop.send('topic://news', sent);
+          return await nextText(subscriber);
+        } finally {
+          await client.close();
+        }
       };
       t.equal(await receiveAs('warehouse', 'first'), 'first');
       await shop.send('topic://news', 'stored');
