@@ -195,8 +195,9 @@ export class SessionWatch {
     if (this.#deliveries.get(delivery.message) === delivery) this.#deliveries.delete(delivery.message);
   }
 
+  /** Is called for each part of a joined branch. */
   branchPrepared(xid: string, deliveries: readonly Delivery[]): void {
-    this.#branches.set(xid, deliveries);
+    this.#branches.set(xid, [...(this.#branches.get(xid) ?? []), ...deliveries]);
   }
 
   /** Only the connection that has prepared the branch keeps its messages. */
