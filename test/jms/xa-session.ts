@@ -5,6 +5,7 @@ import type { JavaMessage, JavaXaResource, JavaXid } from './jms-api.ts';
 import type { JmsClient, JmsSession, Place } from './jms-client.ts';
 
 export const atomikosFormat: number = Buffer.from('ATOM').readInt32BE();
+export const narayanaFormat = 131_077;
 
 /** The flags of `XAResource`. */
 const flags = {

@@ -9,7 +9,7 @@ import { JmsClient, nextText, outcomeOfCall, textsBefore } from './jms-client.ts
 import { depthAt, failoverUriOf, openWireUriOf, startJmsCluster } from './jms-cluster.ts';
 import { OpenWireLine } from './openwire-line.ts';
 import { untilBuffered } from './worker.ts';
-import { atomikosFormat, ServerSessions, XaSession } from './xa-session.ts';
+import { atomikosFormat, narayanaFormat, ServerSessions, XaSession } from './xa-session.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { JavaConsumer } from './jms-api.ts';
 import type { JmsConnectOptions } from './jms-client.ts';
@@ -327,6 +327,18 @@ for (const over of ['receiver', 'sender'] as const) {
     t.strictSame([join.receiver.session.client.heard, join.sender.session.client.heard], [[], []]);
   });
 }
+
+await t.test("Narayana's connections stay one resource manager until their joined branch is finished", async (t) => {
+  const join = await Join.start(t);
+  const { receiver, sender, name } = join;
+  const idle = await openXa(master);
+  for (const xa of [receiver, sender]) xa.format = narayanaFormat;
+  await join.work();
+  t.ok(await receiver.isSameRM(sender));
+  t.strictSame([await receiver.commitInOnePhase(name), await join.results()], ['XA_OK', whole]);
+  await sender.recover();
+  t.strictSame([await receiver.isSameRM(idle), await sender.isSameRM(idle)], [false, false]);
+});
 
 await t.test('a joined branch is committed in one phase, over any connection', async (t) => {
   for (const over of ['receiver', 'sender', 'a third', 'one that has joined without work'] as const) {

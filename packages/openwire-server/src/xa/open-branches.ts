@@ -12,7 +12,7 @@ import type { PreparedBranches } from './prepared-branches.ts';
 import { ReplayProbe } from './replay-probe.ts';
 import { SilentConsumers } from './silent-consumers.ts';
 import { causeOfLoss, overlapsFailed, replayed, rolledBackByClient } from './xa-answers.ts';
-import { isOfAtomikos } from './xids.ts';
+import { isOfAtomikos, isOfNarayana } from './xids.ts';
 
 /** This connection's part of a branch, until it is prepared. It ends with the connection. */
 export interface OpenBranch {
@@ -231,6 +231,9 @@ export class OpenBranches {
     this.#idle.delete(branch);
     this.#probed.delete(branch);
     branch.probe?.giveUp();
+    // Narayana ends a joined resource only if `isSameRM` is still true, so the id must not change during a branch.
+    if (isOfNarayana(branch.xid) && this.#byXid.values().every((other) => other.endId !== null && mayBeLeftOver(other)))
+      this.#context.useOwnResourceId();
   }
 
   abort(branch: OpenBranch): void {

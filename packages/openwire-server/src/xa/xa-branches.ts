@@ -34,7 +34,7 @@ import {
   xidInUse,
 } from './xa-answers.ts';
 import type { XaDecision } from './xa-answers.ts';
-import { isOfAtomikos, toWireXid, toXidText } from './xids.ts';
+import { isOfAtomikos, isOfNarayana, toWireXid, toXidText } from './xids.ts';
 
 /** More than the sessions that work on a connection at one time. */
 const recentMax = 1024;
@@ -84,7 +84,7 @@ export class XaBranches {
     const branch = this.open.get(xid);
     switch (operation) {
       case operations.begin:
-        if (!isOfAtomikos(xid)) this.#context.useOwnResourceId();
+        if (!isOfAtomikos(xid) && !isOfNarayana(xid)) this.#context.useOwnResourceId();
         return this.#begin(command, xid) === null ? undefined : this.#context.client.answer(command);
       case operations.end:
         return branch === undefined ? this.#context.client.answer(command) : this.open.end(command, branch);

@@ -24,7 +24,12 @@ export function toWireXid(text: string): Structure<'XaTransactionId'> {
 
 /** The format of Atomikos's ids: `ATOM` in ASCII. */
 const atomikosFormat = 0x41_54_4f_4d;
+const narayanaFormat = 131_077;
 
 export function isOfAtomikos(text: string): boolean {
   return text.startsWith(`${atomikosFormat}:`);
+}
+
+export function isOfNarayana(text: string): boolean {
+  return text.startsWith(`${narayanaFormat}:`);
 }
