@@ -152,7 +152,7 @@ export interface BranchReader {
   statusOf(name: BranchName): BranchStatus;
   /** The branches that wait for a decision, or for their manager to learn of an operator's. Oldest first. */
   listUnfinished(owner?: BranchOwner): readonly BranchView[];
-  /** The oldest of these branches with that id in the virtual host, whoever owns it. */
+  /** Returns the oldest unfinished branch with this xid in the virtual host, regardless of its owner. */
   findUnfinished(host: string, xid: string): BranchView | undefined;
   /** Undefined: no session has a part of the branch, or its only part is prepared. */
   partsOf(name: BranchName): PartListView | undefined;

@@ -25,7 +25,7 @@ export async function catchUpWithMaster({ clock, broker, requests }: CatchUpPort
   return true;
 }
 
-/** Repeats `catchUpWithMaster`, for example through an election, until it succeeds or is no longer needed. */
+/** Retries `catchUpWithMaster`, for example during an election, until it succeeds or `isNeeded` returns false. */
 export async function keepCatchingUp(ports: CatchUpPorts, isNeeded: () => boolean): Promise<void> {
   while (isNeeded() && !(await catchUpWithMaster(ports))) await sleep(ports.clock, retryMs);
 }

@@ -56,7 +56,7 @@ export class ReplayProbe {
     this.#onReplayed();
   }
 
-  /** The verdict is no longer needed. */
+  /** Cancels the probe, and answers the withheld ENDs. */
   giveUp(): void {
     this.cancel();
     this.#answer();

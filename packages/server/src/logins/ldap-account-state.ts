@@ -1,6 +1,6 @@
 /**
- * How directories mark an account that they admit no more. A lockout after wrong passwords is no such state, because a
- * stranger can cause it. Nor is an expired password, whose session was opened with a valid one.
+ * Detects disabled and expired accounts from their LDAP attributes. A lockout after wrong passwords does not count,
+ * because anybody can cause one. An expired password does not count either, because it was valid at the login.
  */
 import { valueOf } from './ldap-connection.ts';
 import type { LdapEntry } from './ldap-connection.ts';

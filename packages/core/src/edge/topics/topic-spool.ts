@@ -181,7 +181,7 @@ export class TopicSpool {
     if (bytes > memoryBytes) this.#eviction = { left, moved: new Map() };
   }
 
-  /** Whether the backlog is no more than `refill` would bring back at once. */
+  /** Whether the backlog is small enough for `refill` to load it at once. */
   #isRead({ cursor, backlogBytes }: TopicSubscription): boolean {
     return cursor !== null && backlogBytes <= 2 * this.#refillBytes;
   }

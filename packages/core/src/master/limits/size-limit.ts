@@ -28,7 +28,8 @@ export interface LimitExcess {
 export function sizeLimitOf(state: ReplicatedState, options: BrokerOptions, queue: string): SizeLimit {
   const policy = options.policyOf(queue);
   if (state.messages.streams.isStream(queue) || isStreamByPolicy(options, queue)) {
-    const [messages, bytes] = [policy.retain || Infinity, policy.retainBytes || Infinity];
+    const messages = policy.retain || Infinity;
+    const bytes = policy.retainBytes || Infinity;
     return { messages, bytes, isOfStream: true, effect: 'destroys', countUnacknowledged: true };
   }
   const { maxMessages, maxBytes, whenFull, deadLetterQueue, countUnacknowledged } = policy;

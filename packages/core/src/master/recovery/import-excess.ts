@@ -26,7 +26,8 @@ export function findImportExcess(
   limitOf: (queue: string) => SizeLimit,
   imported: () => Iterable<ImportedSize>,
 ): readonly ImportExcess[] {
-  const [added, omitted]: [QueueAmounts, QueueAmounts] = [new Map(), new Map()];
+  const added: QueueAmounts = new Map();
+  const omitted: QueueAmounts = new Map();
   for (const { queue, size, isOmitted } of imported()) addAmount(isOmitted ? omitted : added, queue, 1, size);
   const result: ImportExcess[] = [...omitted].map(([queue, { messages }]) => {
     const limit = limitOf(queue);

@@ -25,7 +25,10 @@ export function writeBranchOrder(out: ByteWriter, order: LoggedBranchOrder): voi
 export function readBranchOrder(input: ByteReader): LoggedBranchOrder {
   const action = readBranchAction(input);
   const timeMs = input.number();
-  const [host, login, xid, sender] = [input.text(), input.text(), input.text(), input.text()];
+  const host = input.text();
+  const login = input.text();
+  const xid = input.text();
+  const sender = input.text();
   const [part, cause] = concernsPart({ action }) ? [input.text(), input.text()] : ['', ''];
   return { action, timeMs, host, login, xid, sender, part, cause };
 }

@@ -48,7 +48,7 @@ for (let seed = 1; seed <= (isShortRun ? 1 : 15); seed++) {
     for (const position of positions) if (!random.chance(0.15)) await cluster.commit(`drop ${position}`);
     await cluster.commit('last');
     t.ok(await cluster.until(() => cluster.texts('c').includes('last') && !isPaused(), 120_000), 'c returns');
-    t.ok(await cluster.until(() => !isBehind() && !cluster.member('c').log!.isBehind), 'c is no longer behind');
+    t.ok(await cluster.until(() => !isBehind() && !cluster.member('c').log!.isBehind), 'c has caught up');
     t.equal(cluster.member('c').log?.status.raft?.standing, 'voter');
   });
 }
