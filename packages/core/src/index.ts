@@ -198,9 +198,9 @@ export type {
   FurtherLink,
   LinkRefusal,
   LostDemand,
-  OversizedMessages,
   RemoteCapacity,
 } from './master/links/broker-links.ts';
+export type { OversizedMessages } from './master/links/queues/refused-messages.ts';
 export { exceedsWhenParsed } from './master/links/demand/demand-memory.ts';
 export {
   isPresence,
@@ -342,6 +342,6 @@ export { readRouteTopic } from './model/destinations/topic-route.ts';
 export { isWithin } from './model/due-period.ts';
 export type { DelaySelection, DuePeriod, ScheduleSelection } from './model/due-period.ts';
 export type { NamedFigures, StatisticsSource } from './port/statistics-source.ts';
-export { gapTopicsMax } from './master/links/protocol/messages.ts';
+export { gapTopicsMax } from './master/links/topics/missed-topics.ts';
 export { datedExpiryBit } from './model/dated-expiry.ts';
 export { withLocalExpiry, withTimeLeft } from './links/forwarded-message.ts';

@@ -22,6 +22,14 @@ export interface LinkedBroker {
 }
 
 /**
+ * Whether a broker's id is that of a *bridge*, which plays the remote end of a link to another product. The colon marks
+ * such an id. Only the link that has the bridge leads to such a broker.
+ */
+export function isOtherProduct(broker: string): boolean {
+  return broker.includes(':');
+}
+
+/**
  * For `nextIncarnation`, when the clock is behind the last incarnation. Two restores of one backup then get the same
  * incarnation only if their times differ by a multiple of this number.
  */

@@ -1,9 +1,11 @@
-import { NetworkLinks } from '../../src/links/network-links.ts';
-import type { LinkCapacity, OfferedMessage } from '../../src/master/links/routing/message-router.ts';
 import t from 'tap';
-import { NetworkDemand } from '../../src/master/links/demand/network-demand.ts';
+
 import { passAll } from '../../src/links/link-filter.ts';
+import { NetworkLinks } from '../../src/links/network-links.ts';
+import { NetworkDemand } from '../../src/master/links/demand/network-demand.ts';
+import type { OfferedMessage } from '../../src/master/links/queues/remote-demand.ts';
 import { MessageRouter } from '../../src/master/links/routing/message-router.ts';
+import type { LinkCapacity } from '../../src/master/links/routing/message-router.ts';
 
 const since = [1, 1, 1] as const;
 

@@ -132,15 +132,6 @@ export interface FurtherLink {
   readonly to: string;
 }
 
-/** The messages of a topic or queue that are too large to reach a broker. */
-export interface OversizedMessages {
-  readonly destination: string;
-  readonly broker: string;
-  readonly messages: number;
-  /** The size of the largest of these messages, with its headers. */
-  readonly bytesMax: number;
-}
-
 /** Another broker that had demand for a queue. */
 export interface LostDemand {
   /** The link over which its demand was announced. */

@@ -5,7 +5,7 @@ import { CreditWatch } from './demand/credit-watch.ts';
 import { NetworkDemand } from './demand/network-demand.ts';
 import type { LocalBroker } from './local-broker.ts';
 import type { Link } from './protocol/link.ts';
-import { RemoteDemand } from './queues/remote-demand.ts';
+import { RemoteQueueDemand } from './routing/remote-queue-demand.ts';
 import { isCutOff } from './routing/announced-links.ts';
 import { InterestSynchronizer } from './routing/interest-synchronizer.ts';
 import { MessageRouter } from './routing/message-router.ts';
@@ -41,7 +41,7 @@ export interface LinkContext {
   /** Chooses the link for a message. */
   readonly router: MessageRouter;
   /** Answers the dispatcher's questions about demand and credit. */
-  readonly remoteDemand: RemoteDemand;
+  readonly remoteDemand: RemoteQueueDemand;
   /** Knows for which queues a link may have to grant credit. */
   readonly creditWatch: CreditWatch;
   /** Keeps what the links propose in order while the log accepts nothing. */
@@ -75,7 +75,7 @@ export function createLinkContext(local: LocalBroker, self: LinkedBroker, option
   const linkOptions = new Map<string, BrokerLink>();
   const demand = new NetworkDemand({ ...self, mastership: local.startPosition, networkTtl, founded: local.foundedAs });
   const router = new MessageRouter(demand, links, replayDelay, local.forwards.networkLinks);
-  const remoteDemand = new RemoteDemand({
+  const remoteDemand = new RemoteQueueDemand({
     demand,
     router,
     links,

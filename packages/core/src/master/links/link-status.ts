@@ -16,6 +16,7 @@ import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lock
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '../../links/hosted-ids.ts';
 import type { LinkList, NetworkLinks } from '../../links/network-links.ts';
+import { isOtherProduct } from '../../links/series-id.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
 import { countDurable } from './backlogs.ts';
 import type { FurtherLink, LinkRefusal, RemoteCapacity } from './broker-links.ts';
@@ -24,7 +25,6 @@ import type { NetworkDemand } from './demand/network-demand.ts';
 import type { LocalBroker } from './local-broker.ts';
 import type { LinkDetails, LinkStore } from './protocol/link-types.ts';
 import type { Link } from './protocol/link.ts';
-import { isOtherProduct } from './protocol/messages.ts';
 
 /** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
 const separator = '/';

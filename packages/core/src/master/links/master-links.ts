@@ -12,7 +12,6 @@ import type {
   LinkRefusal,
   LostDemand,
   MasterLinksOptions,
-  OversizedMessages,
   RemoteCapacity,
 } from './broker-links.ts';
 import { DemandExchange } from './demand/demand-exchange.ts';
@@ -23,6 +22,7 @@ import { LinkRunner } from './link-runner.ts';
 import { absentLinks, findFurtherLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
 import type { LocalBroker } from './local-broker.ts';
 import type { LinkDetails, LinkInput } from './protocol/link-types.ts';
+import type { OversizedMessages } from './queues/refused-messages.ts';
 import { forwardQueueIn } from './routing/replaced-brokers.ts';
 import type { EndedSubscriptions } from './routing/replaced-brokers.ts';
 import { ForwardReader, retryMs } from './topics/forward-reader.ts';

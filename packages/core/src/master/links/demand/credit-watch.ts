@@ -4,7 +4,7 @@ import { hasWildcard } from '../../../model/destinations/destination-pattern.ts'
 import { isQueueDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { ReceiverCapacity } from '../protocol/link-credit.ts';
-import type { RemoteDemand } from '../queues/remote-demand.ts';
+import type { RemoteQueueDemand } from '../routing/remote-queue-demand.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { LocalCapacityTracker } from './local-capacity-tracker.ts';
 
@@ -46,7 +46,7 @@ export class CreditWatch {
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
   /** Tells whether a queue has messages that wait for a link to take them. */
-  readonly #blocked: Pick<RemoteDemand, 'waitsForLink'>;
+  readonly #blocked: Pick<RemoteQueueDemand, 'waitsForLink'>;
   /** By link, for the links that are up. */
   readonly #watched = new Map<string, WatchedKeys>();
 
@@ -54,7 +54,7 @@ export class CreditWatch {
     capacity: LocalCapacityTracker,
     demand: NetworkDemand,
     router: MessageRouter,
-    blocked: Pick<RemoteDemand, 'waitsForLink'>,
+    blocked: Pick<RemoteQueueDemand, 'waitsForLink'>,
   ) {
     this.#capacity = capacity;
     this.#demand = demand;

@@ -1,7 +1,8 @@
 import { hostOf } from '@lockstep/kernel';
 
 import type { FoundRoute } from './best-routes.ts';
-import type { BrokerDemand, DemandRoute, ExclusiveClaim, FormerClaims, LocalDemand } from './demand-route.ts';
+import type { BrokerDemand, DemandRoute, ExclusiveClaim, FormerClaims } from './demand-route.ts';
+import type { LocalDemand } from './local-demand.ts';
 
 /** The part of `NetworkDemand` that holds the claims. */
 interface ClaimedDemand {

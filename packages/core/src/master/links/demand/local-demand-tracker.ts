@@ -5,7 +5,7 @@ import { splitComposite } from '../../../model/destinations/composite.ts';
 import { hasWildcard } from '../../../model/destinations/destination-pattern.ts';
 import type { DispatchConsumer } from '../../dispatch/queue-dispatch.ts';
 import type { MasterContext } from '../../master-context.ts';
-import type { LocalDemand } from './demand-route.ts';
+import type { LocalDemand } from './local-demand.ts';
 import { PatternDemand } from './pattern-demand.ts';
 
 /** Topic messages need no credit. */

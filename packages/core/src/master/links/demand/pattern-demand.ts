@@ -1,6 +1,6 @@
 import { DestinationPattern } from '../../../model/destinations/destination-pattern.ts';
 import type { MasterContext } from '../../master-context.ts';
-import type { LocalDemand } from './demand-route.ts';
+import type { LocalDemand } from './local-demand.ts';
 
 /** Messages that each subscriber of a pattern asks for at a time. */
 const creditPerSubscriber = 100;

@@ -19,6 +19,7 @@ import type { LinkFilterOptions } from '../../../links/link-filter.ts';
 import type { RefusedNumber, SeriesProgress, SharedRefusal } from '../../../links/received-series.ts';
 import type { SeriesId } from '../../../links/series-id.ts';
 import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
+import type { Gap } from '../topics/missed-topics.ts';
 
 /** The first message in either direction of a connection. */
 export interface LinkHello {
@@ -57,20 +58,10 @@ export interface LinkHello {
   readonly messageBytesMax?: number;
 }
 
-export const gapTopicsMax = 100;
-
 /** From the sender: the subscribers at a broker may have missed messages. It has no reply. See `GapReporter`. */
-export interface GapNotice {
+export interface GapNotice extends Gap {
   readonly type: 'gap';
-  /** The receiver, or a broker behind it. */
-  readonly broker: string;
-  /** Names and patterns, at most `gapTopicsMax`. */
   readonly topics: readonly string[];
-  /** The timestamps of the first and the last message that may be missing. */
-  readonly firstMs: number;
-  readonly lastMs: number;
-  /** The number of links that the notice has taken. */
-  readonly hops: number;
 }
 
 /** From either side, at intervals. `LinkClocks` in `node` sends and reads it, not the `Link`. */
@@ -178,11 +169,3 @@ export type LinkAction<M> =
   | { readonly type: 'renewIncarnation'; readonly known: number }
   /** An entry for the log. It can be lost when the mastership ends, and then the connection ends too. */
   | { readonly type: 'propose'; readonly command: LinkCommand<M> };
-
-/**
- * Whether the id in a hello is that of a *bridge*, which plays the remote end of a link to another product. The colon
- * marks such an id. Only the link that has the bridge leads to such a broker.
- */
-export function isOtherProduct(broker: string): boolean {
-  return broker.includes(':');
-}

@@ -3,13 +3,12 @@ import { assert } from '@lockstep/kernel';
 import type { BoundSeries } from '../../../links/bound-series.ts';
 import type { ForwardingTarget } from '../../../links/forwarded-message.ts';
 import type { RefusedNumber, SeriesProgress } from '../../../links/received-series.ts';
-import { compareSeries } from '../../../links/series-id.ts';
+import { compareSeries, isOtherProduct } from '../../../links/series-id.ts';
 import type { LinkedBroker, SeriesId } from '../../../links/series-id.ts';
 import { unaddressed } from './held-lanes.ts';
 import type { HeldLanes } from './held-lanes.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
-import { isOtherProduct } from './messages.ts';
 import type { LinkAction } from './messages.ts';
 import { SendWindow } from './send-window.ts';
 

@@ -13,10 +13,9 @@ import type { ConsumerNode } from '../../dispatch/consumer.ts';
 import { linkSelectorPrefix } from '../../dispatch/dispatcher.ts';
 import type { Dispatcher } from '../../dispatch/dispatcher.ts';
 import type { DispatchConsumer } from '../../dispatch/queue-dispatch.ts';
-import type { ChosenLinkCredit, OfferedMessage } from '../routing/message-router.ts';
 import { linkPatienceMs } from './awaited-links.ts';
 import type { RefusedMessages } from './refused-messages.ts';
-import type { QueueOnLink, RemoteConsumer, RemoteDemand } from './remote-demand.ts';
+import type { ChosenLinkCredit, OfferedMessage, QueueOnLink, RemoteConsumer, RemoteDemand } from './remote-demand.ts';
 
 /** For demand at a distance. It is lower than every client's priority, so local consumers with capacity come first. */
 const lowestPriority = -1_000_000_000;

@@ -5,12 +5,12 @@ import { DestinationPattern, hasWildcard } from '../../../model/destinations/des
 import type { LinkChanges } from '../../../state/links/replicated-link-state.ts';
 import { dropsNonPersistent } from '../../../state/queues/last-delivery.ts';
 import type { MasterContext } from '../../master-context.ts';
-import type { OversizedMessages } from '../broker-links.ts';
 import type { PatternDemand } from '../demand/pattern-demand.ts';
 import type { LinkProposer } from '../link-proposer.ts';
 import { LinkConsumers } from './link-consumers.ts';
 import type { ForwardedQueueMessage } from './link-consumers.ts';
 import { RefusedMessages } from './refused-messages.ts';
+import type { OversizedMessages } from './refused-messages.ts';
 import type { QueueOnLink, RemoteDemand } from './remote-demand.ts';
 
 /** Queues whose remote demand is looked up in one turn. */

@@ -1,11 +1,18 @@
-import type { OversizedMessages } from '../broker-links.ts';
-
 const pauseMs = 60_000;
 /**
  * If a message is not refused again within this time after its pause, it is forgotten: it has left its queue, or the
  * neighbour does not want it any more.
  */
 const staleMs = 10_000;
+
+/** The messages of a topic or queue that are too large to reach a broker. */
+export interface OversizedMessages {
+  readonly destination: string;
+  readonly broker: string;
+  readonly messages: number;
+  /** The size of the largest of these messages, with its headers. */
+  readonly bytesMax: number;
+}
 
 interface RefusedMessage {
   readonly queue: string;

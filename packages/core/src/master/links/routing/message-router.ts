@@ -3,31 +3,12 @@ import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { LinkFilter } from '../../../links/link-filter.ts';
 import type { NetworkLinks } from '../../../links/network-links.ts';
 import type { LinkDropCause } from '../../../model/topic-drops.ts';
+import type { ChosenLinkCredit, OfferedMessage } from '../queues/remote-demand.ts';
 import { isPresence, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
 /** Greatest difference expected between the clocks of two masters. */
 const clockDifferenceMsMax = 60_000;
-
-/** A queue's message that the dispatcher offers to a link. */
-export interface OfferedMessage {
-  readonly destination: string;
-  /** The brokers that have forwarded the message, in the order in which it has passed them. */
-  readonly path: readonly string[];
-  /** When the message reached this broker. */
-  readonly arrivedMs: number;
-  /** The size of the message's header block and body. */
-  readonly bytes: number;
-  /** Whether the message matches the selector. */
-  readonly selects: (selector: string) => boolean;
-}
-
-/** A link that takes a message, and the credit that the message uses on that link. */
-export interface ChosenLinkCredit {
-  readonly link: string;
-  /** The destination or pattern whose credit the message uses; null: it needs no credit. */
-  readonly creditKey: string | null;
-}
 
 /**
  * The state of a link that routing depends on. A link's *capacity* for a destination is the number of messages that it

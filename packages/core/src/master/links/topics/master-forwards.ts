@@ -12,7 +12,7 @@ import { ConvertedExpiry } from '../../../upgrade/converted-expiry.ts';
 import { noHolder } from '../../dispatch/message-holder.ts';
 import type { MasterContext } from '../../master-context.ts';
 import type { LinkProposer } from '../link-proposer.ts';
-import type { OfferedMessage } from '../routing/message-router.ts';
+import type { OfferedMessage } from '../queues/remote-demand.ts';
 
 /**
  * A forward queue that is not empty. `broker` is the broker for which its messages wait. `host` is its virtual host.

@@ -1,15 +1,28 @@
 import { allTopics, hostOf, inHost, isNamedTopic } from '@lockstep/kernel';
 
 import { keyInHost } from '../../../links/hosted-ids.ts';
+import { isOtherProduct } from '../../../links/series-id.ts';
 import { gapBrokersMax } from '../../../state/links/replicated-link-state.ts';
-import { gapTopicsMax, isOtherProduct } from '../protocol/messages.ts';
-import type { GapNotice } from '../protocol/messages.ts';
 
-/** What one broker may have missed in one virtual host. `GapNotice` describes the fields. */
-export interface BrokerGap {
+export const gapTopicsMax = 100;
+
+/** The messages that the subscribers at a broker may have missed. */
+export interface Gap {
+  /** The broker of the subscribers. */
+  readonly broker: string;
+  /** Names and patterns, at most `gapTopicsMax`. */
+  readonly topics: Iterable<string>;
+  /** The timestamps of the first and the last message that may be missing. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+  /** The number of links that the notice of this gap has taken. */
+  readonly hops: number;
+}
+
+/** What one broker may have missed in one virtual host. It grows until it is reported. */
+export interface BrokerGap extends Gap {
   /** `keyInHost` of the broker and the host. */
   readonly key: string;
-  readonly broker: string;
   readonly host: string;
   readonly topics: Set<string>;
   firstMs: number;
@@ -39,7 +52,7 @@ export class MissedTopics {
     this.#add(broker, topic, timestampMs, timestampMs, 0);
   }
 
-  addNotice({ broker, topics, firstMs, lastMs, hops }: Omit<GapNotice, 'type' | 'topics'> & Topics): void {
+  addNotice({ broker, topics, firstMs, lastMs, hops }: Gap): void {
     for (const topic of topics) this.#add(broker, topic, firstMs, lastMs, hops);
   }
 
@@ -75,10 +88,6 @@ export class MissedTopics {
     if (coversAll) topics.clear();
     topics.add(coversAll ? all : topic);
   }
-}
-
-interface Topics {
-  readonly topics: Iterable<string>;
 }
 
 /** A message that a connection carries has arrived after this time, or the missing heartbeats have ended it. */

@@ -1,4 +1,4 @@
-import type { OversizedMessages } from '../broker-links.ts';
+import type { OversizedMessages } from '../queues/refused-messages.ts';
 import type { ForwardQueue, MasterForwards, WaitingForward } from './master-forwards.ts';
 
 /** The pause before the next attempt doubles with each one that fails. */

@@ -1,7 +1,7 @@
 import { keyInHost } from '../../../links/hosted-ids.ts';
+import { isOtherProduct } from '../../../links/series-id.ts';
 import { presenceIn } from '../demand/demand-route.ts';
 import type { LinkContext } from '../link-context.ts';
-import { isOtherProduct } from '../protocol/messages.ts';
 
 /** Two brokers notice the end of their connection at times that differ by up to this part of `holdMs`. */
 const marginShare = 1 / 4;
