@@ -36,7 +36,7 @@ export const neighbourMutants: readonly Mutant[] = [
     name: 'replies wait while their forward queue has a backlog',
     edits: [
       {
-        file: 'core/src/master/links/topics/forward-reader.ts',
+        file: 'federation/src/topics/forward-reader.ts',
         from: '#judge(link: AnyLink, queue: ForwardQueue, message: WaitingForward): Verdict {',
         to: `#judge(link, queue, message) {
           const hasBacklog = this.#cursors.get(queue.name).get(link).origins !== null;

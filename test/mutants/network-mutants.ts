@@ -1,8 +1,8 @@
 import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const demand = 'core/src/master/links/demand/network-demand.ts';
-const masterLinks = 'core/src/master/links/master-links.ts';
+const demand = 'federation/src/demand/network-demand.ts';
+const masterLinks = 'federation/src/master-links.ts';
 const commands = 'core/src/state/links/link-commands.ts';
 const recovery = 'core/src/state/links/link-recovery.ts';
 const local = 'core/src/master/links/local-broker.ts';
@@ -116,7 +116,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: 'false',
   }),
   broken('a link that is down ends the interests behind it', outages, {
-    file: 'core/src/master/links/routing/interest-synchronizer.ts',
+    file: 'federation/src/routing/interest-synchronizer.ts',
     from: 'return !durable && unreachableMs >= this.#holdMs;',
     to: 'return true;',
   }),
@@ -129,18 +129,18 @@ export const networkMutants: readonly NetworkMutant[] = [
     'a series continues with a restored broker',
     restores,
     after(
-      'core/src/master/links/protocol/outgoing-messages.ts',
+      'federation/src/protocol/outgoing-messages.ts',
       'mustEnd(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {',
       'return false;',
     ),
   ),
   broken('a message never returns to a broker on its path', quiet, {
-    file: 'core/src/master/links/routing/message-router.ts',
+    file: 'federation/src/routing/message-router.ts',
     from: 'if (visits === 0)',
     to: 'if (visits > 0) return Infinity; else',
   }),
   broken('new credit of a link resumes no queue', quiet, {
-    file: 'core/src/master/links/demand/demand-exchange.ts',
+    file: 'federation/src/demand/demand-exchange.ts',
     from: 'remoteDemand.resume(creditKey, name);',
     to: '',
   }),
@@ -153,7 +153,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     'a link does not return to the topic messages that it has passed over',
     { ...outages, shape: 'ring' },
     {
-      file: 'core/src/master/links/topics/forward-cursor.ts',
+      file: 'federation/src/topics/forward-cursor.ts',
       from: 'this.from = Math.min(this.from, first.position);',
       to: ';',
     },

@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 const file = 'security/src/decide-access.ts';
 const rules = 'security/src/permission-rules.ts';
 const sendPlan = 'stomp-server/src/session/send/send-plan.ts';
-const creditWatch = 'core/src/master/links/demand/credit-watch.ts';
+const creditWatch = 'federation/src/demand/credit-watch.ts';
 
 /** The generator is imported when it runs, after the edits apply. */
 function trialWith(forms?: readonly string[]): NonNullable<Mutant['trial']> {

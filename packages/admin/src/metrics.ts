@@ -12,10 +12,11 @@ import {
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
 import { DestinationPattern, leaveReasons } from '@lockstep/core';
-import type { Access, LinkDetails, QueueAccount, QueueStatus } from '@lockstep/core';
+import type { Access, QueueAccount, QueueStatus } from '@lockstep/core';
 import type {
   Alarm,
   DurationCounts,
+  LinkDetails,
   HostView,
   LocalListQuery,
   RunningNode,

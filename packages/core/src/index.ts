@@ -171,64 +171,6 @@ export type {
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';
-export { BoundSeries } from './links/bound-series.ts';
-export type { ReleasedMessages } from './links/bound-series.ts';
-export type { DeadLetterHome, ForwardedMessage, ForwardingTarget } from './links/forwarded-message.ts';
-export { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
-export type { LinkCommand } from './links/link-command.ts';
-export type { KeptSubscription } from './links/kept-subscription.ts';
-export { LinkFilter, passAll } from './links/link-filter.ts';
-export type { LinkFilterOptions } from './links/link-filter.ts';
-export type { LinkExit } from './links/network-links.ts';
-export { ReceivedNumbers } from './links/received-numbers.ts';
-export { ReceivedSeries } from './links/received-series.ts';
-export type { RefusedNumber, SeriesProgress, SharedRefusal, TransferRefusal } from './links/received-series.ts';
-export { RemoteInterests } from './links/remote-interests.ts';
-export type { RemoteInterest } from './links/remote-interests.ts';
-export { compareSeries, receivedSeriesKey } from './links/series-id.ts';
-export type { SeriesId } from './links/series-id.ts';
-export type { Transfer } from './links/transfer-history.ts';
-export { emptyBacklog } from './master/links/backlogs.ts';
-export type { RemoteBacklog } from './master/links/backlogs.ts';
-export { forwardQueueIn } from './master/links/routing/replaced-brokers.ts';
-export type {
-  BrokerLink,
-  BrokerLinksOptions,
-  ConnectionPort,
-  FurtherLink,
-  LinkRefusal,
-  LostDemand,
-  RemoteCapacity,
-} from './master/links/broker-links.ts';
-export type { OversizedMessages } from './master/links/queues/refused-messages.ts';
-export { exceedsWhenParsed } from './master/links/demand/demand-memory.ts';
-export {
-  isPresence,
-  isSameDemand,
-  isTaking,
-  presenceDestination,
-  presenceIn,
-} from './master/links/demand/demand-route.ts';
-export type {
-  BrokerAnnouncement,
-  BrokerDemand,
-  DemandAnnouncement,
-  DemandRoute,
-  ExclusiveClaim,
-  FormerClaims,
-} from './master/links/demand/demand-route.ts';
-export { isTopicDemand, NetworkDemand } from './master/links/demand/network-demand.ts';
-export { absentLinks, incomingLinkName, isIncomingLink } from './master/links/link-status.ts';
-export { MasterLinks } from './master/links/master-links.ts';
-export { LinkCredit } from './master/links/protocol/link-credit.ts';
-export { faultTexts } from './master/links/protocol/link-fault.ts';
-export type { LinkDetails, LinkInput, LinkOptions, LinkPhase } from './master/links/protocol/link-types.ts';
-export { Link } from './master/links/protocol/link.ts';
-export type { LinkAction, LinkHello, LinkMessage } from './master/links/protocol/messages.ts';
-export { InterestSynchronizer } from './master/links/routing/interest-synchronizer.ts';
-export { MessageRouter } from './master/links/routing/message-router.ts';
-export type { EndedSubscriptions } from './master/links/routing/replaced-brokers.ts';
-export type { LinkOverflow } from './master/links/transfers/link-overflows.ts';
 export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export { parseSelector, Selector, selectorLengthMax } from './model/selector/selector.ts';
 export { readNumber } from './model/selector/numbers.ts';
@@ -342,6 +284,45 @@ export { readRouteTopic } from './model/destinations/topic-route.ts';
 export { isWithin } from './model/due-period.ts';
 export type { DelaySelection, DuePeriod, ScheduleSelection } from './model/due-period.ts';
 export type { NamedFigures, StatisticsSource } from './port/statistics-source.ts';
-export { gapTopicsMax } from './master/links/topics/missed-topics.ts';
 export { datedExpiryBit } from './model/dated-expiry.ts';
+
+// The values that the log keeps about links.
+export { BoundSeries } from './links/bound-series.ts';
+export type { ReleasedMessages } from './links/bound-series.ts';
+export { DemandTable, patternBytesOf } from './links/demand-table.ts';
 export { withLocalExpiry, withTimeLeft } from './links/forwarded-message.ts';
+export type { DeadLetterHome, ForwardedMessage, ForwardingTarget } from './links/forwarded-message.ts';
+export type { Founding } from './links/founding.ts';
+export { idInHost, isHostedId, keyInHost, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
+export type { KeptSubscription } from './links/kept-subscription.ts';
+export type { InterestChange, LinkCommand, TopicBinding } from './links/link-command.ts';
+export { LinkFilter, passAll } from './links/link-filter.ts';
+export type { LinkFilterOptions } from './links/link-filter.ts';
+export { NetworkLinks } from './links/network-links.ts';
+export type { LinkExit, LinkList } from './links/network-links.ts';
+export { ReceivedNumbers } from './links/received-numbers.ts';
+export { ReceivedSeries } from './links/received-series.ts';
+export type { RefusedNumber, SeriesProgress, SharedRefusal, TransferRefusal } from './links/received-series.ts';
+export { compareStamps, RemoteInterests } from './links/remote-interests.ts';
+export type { DemandStamp, InterestGroup, RemoteInterest } from './links/remote-interests.ts';
+export { compareSeries, isOtherProduct, receivedSeriesKey } from './links/series-id.ts';
+export type { LinkedBroker, SeriesId } from './links/series-id.ts';
+export type { Transfer } from './links/transfer-history.ts';
+
+// This broker as its links see it. The package `federation` runs the links on it.
+export type { LocalCapacityTracker } from './master/links/demand/local-capacity-tracker.ts';
+export type { LocalDemand } from './master/links/demand/local-demand.ts';
+export type { LocalBroker } from './master/links/local-broker.ts';
+export type { OversizedMessages } from './master/links/queues/refused-messages.ts';
+export type {
+  ChosenLinkCredit,
+  OfferedMessage,
+  QueueOnLink,
+  RemoteConsumer,
+  RemoteDemand,
+} from './master/links/queues/remote-demand.ts';
+export type { ForwardQueue, MasterForwards, WaitingForward } from './master/links/topics/master-forwards.ts';
+export { CarriedTopics, gapTopicsMax } from './master/links/topics/missed-topics.ts';
+export type { BrokerGap, Gap, MissedTopics } from './master/links/topics/missed-topics.ts';
+export type { UnstoredMessage, UnstoredMessages } from './master/links/topics/unstored-messages.ts';
+export type { LinkOverflow } from './master/links/transfers/link-overflows.ts';

@@ -1,9 +1,32 @@
 /**
- * The far side of a link. `LinkConnection` reads and writes the frames that two Lockstep brokers exchange, and `Bridge`
- * plays such a broker in front of another product. Both take and return the `LinkMessage`s of `core`, which decides
- * what a link sends. docs/internals/federation.md follows a message through both packages.
+ * Store-and-forward between logical brokers. `MasterLinks` runs all links of a broker on the `LocalBroker` of `core`,
+ * and decides which `LinkMessage`s they send. `LinkConnection` reads and writes these as frames for another Lockstep
+ * broker, and `Bridge` plays such a broker in front of another product. docs/internals/federation.md follows a message.
  */
-export { Bridge } from './bridge/bridge.ts';
+export { emptyBacklog } from './backlogs.ts';
+export type { RemoteBacklog } from './backlogs.ts';
+export type {
+  BrokerLink,
+  BrokerLinksOptions,
+  ConnectionPort,
+  FurtherLink,
+  LinkRefusal,
+  LostDemand,
+  RemoteCapacity,
+} from './broker-links.ts';
+export { LinkConnection, linkFrameLimits } from './connection/link-connection.ts';
+export { isPresence, presenceDestination, presenceIn } from './demand/demand-route.ts';
+export type { DemandRoute } from './demand/demand-route.ts';
+export { absentLinks, incomingLinkName, isIncomingLink } from './link-status.ts';
+export { MasterLinks } from './master-links.ts';
+export { faultTexts } from './protocol/link-fault.ts';
+export type { LinkDetails, LinkInput, LinkPhase } from './protocol/link-types.ts';
+export type { LinkHello, LinkMessage } from './protocol/messages.ts';
+export { forwardQueueIn } from './routing/replaced-brokers.ts';
+export type { EndedSubscriptions } from './routing/replaced-brokers.ts';
+
+export { BridgeMemory } from './bridge/bridge-memory.ts';
+export type { DrainedQueue } from './bridge/bridge-memory.ts';
 export type {
   BridgeAction,
   BridgeObstacle,
@@ -16,8 +39,6 @@ export type {
   RemoteEvent,
   RemoteSubscription,
 } from './bridge/bridge-types.ts';
-export { BridgeMemory } from './bridge/bridge-memory.ts';
+export { Bridge } from './bridge/bridge.ts';
 export { durableNamePrefix } from './bridge/durable-topics.ts';
 export { bridgeWindowBytes } from './bridge/sent-messages.ts';
-export type { DrainedQueue } from './bridge/bridge-memory.ts';
-export { linkFrameLimits, LinkConnection } from './connection/link-connection.ts';

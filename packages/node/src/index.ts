@@ -54,6 +54,7 @@ export { selectForQueue } from './export/select-queue.ts';
 export { comparedAtOnceMax } from './admin/comparison-service.ts';
 export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-types.ts';
 export { readLines } from './export/decode-file.ts';
+export type { LinkDetails } from '@lockstep/federation';
 export { networkTtlOf } from './links/link-options.ts';
 export { brokerArguments, describeBroker, describeReplaced } from './links/link-views.ts';
 export type { DiscardOutcome, HandOverOutcome, LinkOutcome } from './links/link-views.ts';

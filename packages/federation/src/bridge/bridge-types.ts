@@ -8,15 +8,9 @@
  * subscribing. It numbers its STOMP connections, and `connection` is always such a number. A *receipt* is the remote
  * broker's confirmation of a frame. A *destination* is a queue or topic.
  */
-import type {
-  ForwardedMessage,
-  KeptSubscription,
-  LinkDropCause,
-  LinkFilter,
-  LinkMessage,
-  Refusal,
-} from '@lockstep/core';
+import type { ForwardedMessage, KeptSubscription, LinkDropCause, LinkFilter, Refusal } from '@lockstep/core';
 
+import type { LinkMessage } from '../protocol/messages.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
 
 export interface BridgeOptions<M> {

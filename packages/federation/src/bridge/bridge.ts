@@ -1,6 +1,5 @@
-import { isTopicDemand } from '@lockstep/core';
-
-import type { LinkMessage } from '@lockstep/core';
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { LinkMessage } from '../protocol/messages.ts';
 import type { BridgeAction, BridgedMessage, BridgeObstacle, BridgeOptions, RemoteEvent } from './bridge-types.ts';
 import { durableNamePrefix } from './durable-topics.ts';
 import { LocalDemandView } from './local-demand-view.ts';

@@ -1,7 +1,9 @@
-import { DestinationPattern, hasWildcard, isTaking, isTopicDemand } from '@lockstep/core';
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { isNamedDestination } from '@lockstep/kernel';
 
-import type { BrokerDemand, DemandAnnouncement } from '@lockstep/core';
+import { isTaking } from '../demand/demand-route.ts';
+import type { BrokerDemand, DemandAnnouncement } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
 
 /**
  * The demand for one name or pattern. `pattern.covers(x)` asks whether it matches all that `x` matches, and

@@ -1,7 +1,8 @@
-import { isTopicDemand, parseSelector, Selector } from '@lockstep/core';
+import { parseSelector, Selector } from '@lockstep/core';
 import { decodeText, fromActiveMqName, topicOfConsumerAdvisory } from '@lockstep/kernel';
 
-import type { BrokerDemand } from '@lockstep/core';
+import type { BrokerDemand } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
 import type { RecentIds, RemoteDurableSubscriptions } from './bridge-memory.ts';
 
 /** `destinations`: names or patterns, as this broker writes them. `selector` null: it takes all messages. */

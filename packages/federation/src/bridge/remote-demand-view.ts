@@ -1,7 +1,9 @@
-import type { BrokerDemand, DemandRoute, ForwardedMessage, ForwardingTarget } from '@lockstep/core';
-
-import { isSameDemand, isTopicDemand, presenceDestination } from '@lockstep/core';
+import type { ForwardedMessage, ForwardingTarget } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
+
+import { isSameDemand, presenceDestination } from '../demand/demand-route.ts';
+import type { BrokerDemand, DemandRoute } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgeAction } from './bridge-types.ts';
 
 /**

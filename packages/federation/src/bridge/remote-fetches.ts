@@ -1,7 +1,9 @@
-import { DestinationPattern, hasWildcard, isComposite, isTopicDemand, LinkCredit, LinkFilter } from '@lockstep/core';
-import type { LinkMessage } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
 import { destinationName, homeBrokerOf, isTemporary } from '@lockstep/kernel';
 
+import { isTopicDemand } from '../demand/network-demand.ts';
+import { LinkCredit } from '../protocol/link-credit.ts';
+import type { LinkMessage } from '../protocol/messages.ts';
 import { RecentIds } from './bridge-memory.ts';
 import type {
   BridgeAction,

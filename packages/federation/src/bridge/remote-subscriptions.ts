@@ -1,7 +1,9 @@
-import { DestinationPattern, hasWildcard, isTopicDemand } from '@lockstep/core';
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { toActiveMqName } from '@lockstep/kernel';
 
-import { FailedSubscriptions } from './failed-subscriptions.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
+import { RecentIds } from './bridge-memory.ts';
+import type { BridgeMemory } from './bridge-memory.ts';
 import type {
   BridgeAction,
   BridgedMessage,
@@ -11,8 +13,7 @@ import type {
   RemoteDelivery,
   RemoteSubscription,
 } from './bridge-types.ts';
-import { RecentIds } from './bridge-memory.ts';
-import type { BridgeMemory } from './bridge-memory.ts';
+import { FailedSubscriptions } from './failed-subscriptions.ts';
 import { messageSize } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { HeldMessages } from './held-messages.ts';

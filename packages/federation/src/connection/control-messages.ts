@@ -30,20 +30,23 @@
  */
 import { gapTopicsMax } from '@lockstep/core';
 import type {
+  LinkExit,
+  LinkFilterOptions,
+  RefusedNumber,
+  SeriesId,
+  SeriesProgress,
+  SharedRefusal,
+} from '@lockstep/core';
+
+import type {
   BrokerAnnouncement,
   BrokerDemand,
   DemandAnnouncement,
   DemandRoute,
   ExclusiveClaim,
   FormerClaims,
-  LinkExit,
-  LinkFilterOptions,
-  LinkMessage,
-  RefusedNumber,
-  SeriesId,
-  SeriesProgress,
-  SharedRefusal,
-} from '@lockstep/core';
+} from '../demand/demand-route.ts';
+import type { LinkMessage } from '../protocol/messages.ts';
 
 /** Messages between two brokers other than the transferred broker messages. */
 export type ControlMessage = Exclude<LinkMessage<never>, { type: 'handOver' | 'pass' }>;

@@ -1,11 +1,13 @@
+import type { ForwardedMessage } from '@lockstep/core';
 import { decodeText } from '@lockstep/kernel';
-import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
 import type { Connection } from '@lockstep/kernel';
 import { FrameParser, FrameWriter, StompError, writeError } from '@lockstep/stomp-server/codec';
 import type { CodecLimits, Frame } from '@lockstep/stomp-server/codec';
 
-import { exceedsWhenParsed, faultTexts } from '@lockstep/core';
-import { isControlFrame, readTransferNumber, readLinkMessage, writeLinkMessage } from './link-frames.ts';
+import { exceedsWhenParsed } from '../demand/demand-memory.ts';
+import { faultTexts } from '../protocol/link-fault.ts';
+import type { LinkMessage } from '../protocol/messages.ts';
+import { isControlFrame, readLinkMessage, readTransferNumber, writeLinkMessage } from './link-frames.ts';
 import type { LinkCommandName } from './link-frames.ts';
 
 const mebibyte = 1024 * 1024;

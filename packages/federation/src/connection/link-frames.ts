@@ -35,14 +35,7 @@
  * loses data. A new header of the link must begin with `lockstep-`, or the reader takes it for one of the client's.
  */
 import { datedExpiryBit, decodeAttributes, encodeAttributes } from '@lockstep/core';
-import type {
-  DeadLetter,
-  DeadLetterHome,
-  ForwardedMessage,
-  ForwardingTarget,
-  LinkMessage,
-  SeriesId,
-} from '@lockstep/core';
+import type { DeadLetter, DeadLetterHome, ForwardedMessage, ForwardingTarget, SeriesId } from '@lockstep/core';
 import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import {
   HeaderNameSet,
@@ -53,7 +46,8 @@ import {
 } from '@lockstep/stomp-server/codec';
 import type { Frame, FrameWriter } from '@lockstep/stomp-server/codec';
 
-import { writeControl, readControl } from './control-messages.ts';
+import type { LinkMessage } from '../protocol/messages.ts';
+import { readControl, writeControl } from './control-messages.ts';
 
 /** Destination of all frames that do not carry a broker message. */
 const controlDestination = '/link';

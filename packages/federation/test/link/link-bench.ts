@@ -1,6 +1,10 @@
+import { passAll } from '@lockstep/core';
 import { SimRandom } from '@lockstep/testkit';
-import { Link, NetworkDemand, passAll } from '@lockstep/core';
-import type { LinkAction, LinkInput, LinkMessage, LinkOptions } from '@lockstep/core';
+
+import { NetworkDemand } from '../../src/demand/network-demand.ts';
+import type { LinkInput, LinkOptions } from '../../src/protocol/link-types.ts';
+import { Link } from '../../src/protocol/link.ts';
+import type { LinkAction, LinkMessage } from '../../src/protocol/messages.ts';
 import type { BenchStore, Mail } from './bench-store.ts';
 
 const defaults = {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { faultTexts } from '@lockstep/core';
+import { faultTexts } from '../../src/protocol/link-fault.ts';
 import { BenchStore } from './bench-store.ts';
 import { connect, disconnect, Side, talk } from './link-bench.ts';
 

@@ -1,8 +1,9 @@
 /** Links and remote brokers that misbehave, as docs/reference/links.md describes them, tested with real brokers. */
-import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
 import t from 'tap';
 
-import { faultTexts } from '@lockstep/core';
+import { faultTexts } from '../../src/protocol/link-fault.ts';
+import type { LinkMessage } from '../../src/protocol/messages.ts';
 import { Net } from './sites.ts';
 
 const bodies = ['1', '2', '3', '4', '5', '6'];

@@ -1,7 +1,9 @@
 /** What a broker keeps for the subscriptions at other brokers. */
 import t from 'tap';
+import { passAll } from '@lockstep/core';
 
-import { faultTexts, NetworkDemand, passAll } from '@lockstep/core';
+import { NetworkDemand } from '../../src/demand/network-demand.ts';
+import { faultTexts } from '../../src/protocol/link-fault.ts';
 import { Net } from './sites.ts';
 
 const listOf = (kind: string, name: string, count: number): string =>

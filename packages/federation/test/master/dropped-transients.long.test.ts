@@ -2,7 +2,8 @@
 import t from 'tap';
 
 import { LinkFilter } from '@lockstep/core';
-import type { BrokerLink } from '@lockstep/core';
+
+import type { BrokerLink } from '../../src/broker-links.ts';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

@@ -1,7 +1,7 @@
 // A refusal holds only the messages of one destination for one broker: ADR 0061.
 import t from 'tap';
 
-import { MessageRouter } from '@lockstep/core';
+import { MessageRouter } from '../../src/routing/message-router.ts';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

@@ -1,7 +1,10 @@
 /** Demand that is too much for one turn of the event loop. */
 import t from 'tap';
+import { passAll } from '@lockstep/core';
 
-import { InterestSynchronizer, NetworkDemand, passAll, presenceDestination } from '@lockstep/core';
+import { presenceDestination } from '../../src/demand/demand-route.ts';
+import { NetworkDemand } from '../../src/demand/network-demand.ts';
+import { InterestSynchronizer } from '../../src/routing/interest-synchronizer.ts';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

@@ -1,9 +1,10 @@
 import { Broker, LinkFilter } from '@lockstep/core';
-import type { BrokerEffect, MasterLinks } from '@lockstep/core';
+import type { BrokerEffect } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
-import t from 'tap';
 import type { Test } from 'tap';
+import t from 'tap';
 
+import type { MasterLinks } from '../../src/master-links.ts';
 import { Net } from './sites.ts';
 
 const bodies = ['1', '2', '3', '4', '5', '6'];

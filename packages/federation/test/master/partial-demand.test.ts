@@ -1,7 +1,7 @@
 /** Links that send while they know only a part of the demand. */
 import t from 'tap';
 
-import { faultTexts } from '@lockstep/core';
+import { faultTexts } from '../../src/protocol/link-fault.ts';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 

@@ -1,7 +1,7 @@
 // Topics that retain messages get them from other brokers, too.
 import t from 'tap';
 
-import type { BrokerLink } from '@lockstep/core';
+import type { BrokerLink } from '../../src/broker-links.ts';
 import { Net } from './sites.ts';
 
 const messageBytesMax = 1000;

@@ -4,7 +4,6 @@ import {
   defaultPolicy,
   DestinationPattern,
   lostCommand,
-  MasterLinks,
   noAttributes,
   noConsumerAttributes,
   passAll,
@@ -12,17 +11,13 @@ import {
 } from '@lockstep/core';
 import type {
   BrokerEffect,
-  BrokerLink,
   BrokerOptions,
   Collector,
   CommandLog,
-  ConnectionPort,
   ConsumerAttributes,
   DestinationPolicy,
   Effect,
   ForwardedMessage,
-  LinkInput,
-  LinkMessage,
   LiveRecords,
   MessageAttributes,
   MessageFilter,
@@ -33,6 +28,11 @@ import { isNamedTopic, virtualTopicOf } from '@lockstep/kernel';
 import type { LogPosition, Random, SessionId } from '@lockstep/kernel';
 import { messageFilter } from '@lockstep/stomp-server';
 import { markWithheld } from '@lockstep/stomp-server/codec';
+
+import type { BrokerLink, ConnectionPort } from '../../src/broker-links.ts';
+import { MasterLinks } from '../../src/master-links.ts';
+import type { LinkInput } from '../../src/protocol/link-types.ts';
+import type { LinkMessage } from '../../src/protocol/messages.ts';
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 

@@ -1,6 +1,7 @@
 import type { LinkView } from '@lockstep/api';
-import type { EndedSubscriptions, LinkOverflow, LinkRefusal, OversizedMessages, RemoteBacklog } from '@lockstep/core';
-import { faultTexts } from '@lockstep/core';
+import type { LinkOverflow, OversizedMessages } from '@lockstep/core';
+import { faultTexts } from '@lockstep/federation';
+import type { EndedSubscriptions, LinkRefusal, RemoteBacklog } from '@lockstep/federation';
 import { defaultHost, hostMarkOf, hostOf, hostOption, isForwardQueue, isTopic } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';

@@ -1,19 +1,10 @@
-import type {
-  LinkDetails,
-  LinkRefusal,
-  LostDemand,
-  OversizedMessages,
-  QueueDetails,
-  ReachedQuota,
-  RemoteBacklog,
-  RemoteCapacity,
-  SeriesId,
-} from '@lockstep/core';
+import type { OversizedMessages, QueueDetails, ReachedQuota, SeriesId } from '@lockstep/core';
+import type { LinkDetails, LinkRefusal, LostDemand, RemoteBacklog, RemoteCapacity } from '@lockstep/federation';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { QueueTrend } from '../history/broker-history.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
-import type { NodeSubscription, NodeClientsView } from './types.ts';
+import type { NodeClientsView, NodeSubscription } from './types.ts';
 
 /** All data from which reasons are derived, gathered at one time. */
 export interface ExplainInput {

@@ -1,12 +1,13 @@
+import type { DispatchDetails, Replica } from '@lockstep/core';
+import type { LinkRefusal } from '@lockstep/federation';
 import { bareName, defaultHost, hostOf, hostOption } from '@lockstep/kernel';
-import type { DispatchDetails, LinkRefusal, Replica } from '@lockstep/core';
 
 import { describeObstacle } from '../links/link-obstacle.ts';
-import type { NodeRequests } from '../requests/node-requests.ts';
-import type { ExplainInput, AskableLinks, DepartedMessage } from './explain-input.ts';
 import { describeRefusal, describeReplaced } from '../links/link-views.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { AskableLinks, DepartedMessage, ExplainInput } from './explain-input.ts';
 import type { Reason } from './types.ts';
-import { formatByteCount, formatQuantity, formatList, formatDuration } from './wording.ts';
+import { formatByteCount, formatDuration, formatList, formatQuantity } from './wording.ts';
 
 const refusalsMax = 20;
 const beyondLink = '; consumers beyond it are unknown and get no messages';

@@ -1,5 +1,6 @@
-import { emptyBacklog, forwardQueueIn } from '@lockstep/core';
-import type { Broker, RemoteBacklog } from '@lockstep/core';
+import type { Broker } from '@lockstep/core';
+import { emptyBacklog, forwardQueueIn } from '@lockstep/federation';
+import type { RemoteBacklog } from '@lockstep/federation';
 import { defaultHost, hostOf, isDefaultDeadLetterQueue, isForwardQueue, isNamedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 

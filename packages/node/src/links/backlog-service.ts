@@ -1,10 +1,12 @@
 import type { RemoteBacklogView } from '@lockstep/api';
-import { forwardQueueIn, readMessage } from '@lockstep/core';
-import type { EndedSubscriptions, LinkOverflow, OversizedMessages, RemoteBacklog } from '@lockstep/core';
+import { readMessage } from '@lockstep/core';
+import type { LinkOverflow, OversizedMessages } from '@lockstep/core';
+import { forwardQueueIn } from '@lockstep/federation';
+import type { EndedSubscriptions, RemoteBacklog } from '@lockstep/federation';
 import { defaultHost, hostOf, hostOption, isTopic, plainName, runInTurns } from '@lockstep/kernel';
 
-import { countBacklogs, countTopicBacklogs } from './backlog-counts.ts';
 import { formatQuantity } from '../explain/wording.ts';
+import { countBacklogs, countTopicBacklogs } from './backlog-counts.ts';
 import type { LinkedNode } from './link-listener.ts';
 import { describeBroker, noForwardQueues } from './link-views.ts';
 import type { BacklogTarget, BrokerInHost, DiscardOutcome, HandOverOutcome } from './link-views.ts';

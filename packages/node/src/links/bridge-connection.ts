@@ -1,7 +1,7 @@
-import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
-import type { Bridge, BridgeAction, DurableSubscription, RemoteEvent } from '@lockstep/federation';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
+import type { ForwardedMessage } from '@lockstep/core';
+import type { Bridge, BridgeAction, DurableSubscription, LinkMessage, RemoteEvent } from '@lockstep/federation';
 import { allConsumerAdvisories } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 

@@ -1,14 +1,10 @@
-import {
-  isPresence,
-  presenceDestination,
-  presenceIn,
-  seriesInHost,
-  seriesWithoutHost,
-  splitComposite,
-} from '@lockstep/core';
-import type { DemandRoute, ForwardedMessage, LinkMessage } from '@lockstep/core';
+import { seriesInHost, seriesWithoutHost, splitComposite } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
+import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
+import type { DemandRoute, LinkMessage } from '@lockstep/federation';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
+
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 
 type Message = LinkMessage<ForwardedMessage>;

@@ -1,5 +1,6 @@
-import { faultTexts, idInHost, incomingLinkName, isHostedId } from '@lockstep/core';
-import type { LinkHello } from '@lockstep/core';
+import { idInHost, isHostedId } from '@lockstep/core';
+import { faultTexts, incomingLinkName } from '@lockstep/federation';
+import type { LinkHello } from '@lockstep/federation';
 
 import { otherHost } from './host-transport.ts';
 

@@ -4,7 +4,8 @@
  * Settings are compared as JSON, so the order of keys and of list entries counts. A link whose values only have another
  * order counts as changed, and a reload restarts it.
  */
-import type { LinkDetails, LinkFilter } from '@lockstep/core';
+import type { LinkFilter } from '@lockstep/core';
+import type { LinkDetails } from '@lockstep/federation';
 
 import { formatList, formatQuantity } from '../explain/wording.ts';
 import { linkFilterOf, networkOptions } from './link-options.ts';

@@ -1,4 +1,4 @@
-import type { LinkHello, LinkMessage } from '@lockstep/core';
+import type { LinkHello, LinkMessage } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
 
 import type { LinkTransport } from './link-transport.ts';

@@ -1,4 +1,5 @@
-import type { AdvisoryEvent, LinkDetails } from '@lockstep/core';
+import type { AdvisoryEvent } from '@lockstep/core';
+import type { LinkDetails } from '@lockstep/federation';
 import type { Logger } from '@lockstep/kernel';
 
 /** What has been logged about a link since it last changed between up and down. */

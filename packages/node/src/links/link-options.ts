@@ -18,11 +18,11 @@
  * In options and in a hello, `sends` and `takes` say whether that side sends and accepts messages. A *route* is one
  * broker's demand for one destination.
  */
-import { allTopics, inHost, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
-import { bridgeWindowBytes } from '@lockstep/federation';
 import { LinkFilter } from '@lockstep/core';
-import type { BridgeOptions } from '@lockstep/federation';
-import type { BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } from '@lockstep/core';
+import type { LinkFilterOptions } from '@lockstep/core';
+import { bridgeWindowBytes } from '@lockstep/federation';
+import type { BridgeOptions, BrokerLink, BrokerLinksOptions, LinkHello } from '@lockstep/federation';
+import { allTopics, inHost, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import type { LinkSettings } from './link-settings.ts';
 import { replyQueuesOf } from './rabbit-queues.ts';

@@ -1,6 +1,6 @@
 import type { LinkView } from '@lockstep/api';
-import { isIncomingLink } from '@lockstep/core';
-import type { LinkDetails, LinkRefusal } from '@lockstep/core';
+import { isIncomingLink } from '@lockstep/federation';
+import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';

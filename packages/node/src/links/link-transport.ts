@@ -1,5 +1,6 @@
-import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
 import { LinkConnection } from '@lockstep/federation';
+import type { LinkMessage } from '@lockstep/federation';
 import type { Clock, Connection, TurnQueue } from '@lockstep/kernel';
 import { HeartBeats } from '@lockstep/stomp-server';
 

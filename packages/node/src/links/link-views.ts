@@ -4,7 +4,7 @@
  */
 import type { HandOverDone, LinkDone } from '@lockstep/api';
 import { DestinationPattern } from '@lockstep/core';
-import type { LinkRefusal, RemoteBacklog } from '@lockstep/core';
+import type { LinkRefusal, RemoteBacklog } from '@lockstep/federation';
 import { defaultHost, forwardQueueName, hostOption, plainName } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';

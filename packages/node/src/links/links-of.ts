@@ -1,7 +1,7 @@
-import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
-import { absentLinks, MasterLinks } from '@lockstep/core';
+import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
+import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
@@ -10,9 +10,9 @@ import { deleteSubscription } from './delete-subscription.ts';
 import { explainHeldLink } from './held-links.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
 import type { LinkConnectorPorts } from './link-connector.ts';
-import { LinkService } from './link-service.ts';
 import { LinkListener } from './link-listener.ts';
 import type { LinkedNode } from './link-listener.ts';
+import { LinkService } from './link-service.ts';
 import { demandStepsPerTurn } from './link-transport.ts';
 import { NodeLinks } from './node-links.ts';
 import { RenewalPacer } from './renewal-pacer.ts';

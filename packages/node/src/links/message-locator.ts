@@ -1,4 +1,5 @@
-import type { ForwardedMessage, LinkMessage, SeriesId } from '@lockstep/core';
+import type { ForwardedMessage, SeriesId } from '@lockstep/core';
+import type { LinkMessage } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
 
 type Locating = Extract<LinkMessage<ForwardedMessage>, { readonly type: 'locate' | 'located' }>;

@@ -1,45 +1,42 @@
+import { datedExpiryBit, withLocalExpiry, withTimeLeft } from '@lockstep/core';
+import type { AdvisoryEvent, ForwardedMessage, LinkOverflow, OversizedMessages, SeriesId } from '@lockstep/core';
+import { faultTexts } from '@lockstep/federation';
 import type {
-  AdvisoryEvent,
   BrokerLink,
   BrokerLinksOptions,
   ConnectionPort,
   EndedSubscriptions,
-  ForwardedMessage,
   FurtherLink,
   LinkDetails,
   LinkHello,
   LinkInput,
   LinkMessage,
-  LinkOverflow,
   LinkRefusal,
   LostDemand,
   MasterLinks,
-  OversizedMessages,
   RemoteBacklog,
   RemoteCapacity,
-  SeriesId,
-} from '@lockstep/core';
-import { datedExpiryBit, faultTexts, withLocalExpiry, withTimeLeft } from '@lockstep/core';
+} from '@lockstep/federation';
 import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
 
+import { WakeTimer } from '../runner/wake-timer.ts';
+import { HostTransport } from './host-transport.ts';
+import { IncomingNames } from './incoming-names.ts';
+import type { IncomingNamesPorts } from './incoming-names.ts';
 import { compareFilters, compareLinks, describeEndedLinks } from './link-changes.ts';
 import type { FilterChange } from './link-changes.ts';
 import { LinkClocks } from './link-clocks.ts';
 import type { TimeDifference } from './link-clocks.ts';
 import type { LinkConnector } from './link-connector.ts';
-import type { LinkObstacle } from './link-obstacle.ts';
-import type { LinkSettings } from './link-settings.ts';
-import type { LinkTransport, LinkTransportEvents, LinkWirePorts, EstablishedTransport } from './link-transport.ts';
-import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
-import { WakeTimer } from '../runner/wake-timer.ts';
 import { LinkLogger } from './link-logger.ts';
+import type { LinkObstacle } from './link-obstacle.ts';
+import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
+import type { LinkSettings } from './link-settings.ts';
+import { openLinkConnection } from './link-transport.ts';
+import type { EstablishedTransport, LinkTransport, LinkTransportEvents, LinkWirePorts } from './link-transport.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
-import { openLinkConnection } from './link-transport.ts';
-import { HostTransport } from './host-transport.ts';
-import { IncomingNames } from './incoming-names.ts';
-import type { IncomingNamesPorts } from './incoming-names.ts';
 import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 /** The public members of `MasterLinks`, so that a test can replace it. */

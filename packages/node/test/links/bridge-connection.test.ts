@@ -1,9 +1,10 @@
-import { noAttributes } from '@lockstep/core';
-import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
-import { TurnQueue } from '@lockstep/kernel';
-import type { Clock } from '@lockstep/kernel';
 import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
+import { noAttributes } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
+import type { LinkMessage } from '@lockstep/federation';
+import { TurnQueue } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
 import { SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 

@@ -1,5 +1,6 @@
-import type { ForwardedMessage, LinkMessage } from '@lockstep/core';
-import { presenceIn } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
+import { presenceIn } from '@lockstep/federation';
+import type { LinkMessage } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 

@@ -1,6 +1,7 @@
 import { noAttributes } from '@lockstep/core';
-import type { ForwardedMessage, LinkMessage, SeriesId } from '@lockstep/core';
+import type { ForwardedMessage, SeriesId } from '@lockstep/core';
 import { LinkConnection } from '@lockstep/federation';
+import type { LinkMessage } from '@lockstep/federation';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 

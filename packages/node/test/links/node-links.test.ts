@@ -1,17 +1,11 @@
-import type {
-  AdvisoryEvent,
-  ConnectionPort,
-  ForwardedMessage,
-  LinkDetails,
-  LinkInput,
-  LinkPhase,
-} from '@lockstep/core';
+import type { AdvisoryEvent, ForwardedMessage } from '@lockstep/core';
+import type { ConnectionPort, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
 import { TurnQueue } from '@lockstep/kernel';
 import type { Clock, Connection, LogFields } from '@lockstep/kernel';
 import t from 'tap';
 
-import type { LinkSettings } from '../../src/links/link-settings.ts';
 import { wrapLockstepConnection } from '../../src/links/link-connector.ts';
+import type { LinkSettings } from '../../src/links/link-settings.ts';
 import { NodeLinks } from '../../src/links/node-links.ts';
 import type { BrokerLinks } from '../../src/links/node-links.ts';
 import { FakeConnection } from './fake-connection.ts';

@@ -1,0 +1,176 @@
+/*
+ * What brokers tell each other about their consumers. A broker's *demand* says that it wants the messages of a
+ * destination. A *route* is that demand together with the path to the broker. Each broker *announces* its own routes to
+ * its neighbours, and passes on those that it has learned.
+ *
+ * For example, Lyon is linked to Paris, and Paris to Nice. A worker at Lyon subscribes to /queue/jobs:
+ *
+ *   at      destination   path           meaning
+ *   Paris   /queue/jobs   lyon           Lyon wants these messages.
+ *   Nice    /queue/jobs   paris, lyon    They reach Lyon through Paris.
+ *   Nice    ''            paris, lyon    Lyon can be reached.
+ *
+ * The last one is Lyon's *general route*, which the code calls its *presence*. A broker has one whether or not it wants
+ * anything, and announces it after its other routes.
+ */
+import type { DemandStamp, LinkExit, LinkFilterOptions, LocalDemand, RemoteInterest } from '@lockstep/core';
+import { defaultHost, inHost, plainName } from '@lockstep/kernel';
+
+/** The destination of the general routes in the default virtual host. No queue or topic has this name. */
+export const presenceDestination = '';
+/** The same for other virtual hosts. Their names contain the host, which `inHost` cannot add to an empty name. */
+const presenceInOtherHosts = '/presence/';
+
+/** Returns the destination of the general routes over the links of one virtual host. */
+export function presenceIn(host: string): string {
+  return host === defaultHost ? presenceDestination : inHost(host, presenceInOtherHosts);
+}
+
+export function isPresence(destination: string): boolean {
+  return destination === presenceDestination || plainName(destination) === presenceInOtherHosts;
+}
+
+/**
+ * A broker's demand for a destination, as it is announced. The fields of `LocalDemand` describe its consumers. A
+ * general route has no consumers, and uses `filters`, `links` and `founded` to describe the broker itself.
+ */
+export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
+  /**
+   * Only in a general route: the filters of the links that the route has passed. A *filter* limits the destinations
+   * that may use a link. If a topic passes them all, and the broker has not announced durable demand for it before this
+   * route, the broker does not want that topic any more. Absent: a broker of version 0.5.0 or older is on the way.
+   */
+  readonly filters?: readonly LinkFilterOptions[];
+  /**
+   * Only in a general route: the broker's own links. Absent: the broker does not know all its links yet, or a broker of
+   * version 0.5.0 or older is on the way.
+   */
+  readonly links?: readonly LinkExit[];
+  /**
+   * Only in a general route and in the demand for temporary destinations: the broker's first *incarnation*, a number
+   * that rises whenever a broker loses data (`LocalBroker.foundedAs`). Absent: it is unknown, or a broker of version
+   * 0.6.0 or older is on the way.
+   */
+  readonly founded?: number;
+  /** Absent: no consumer asks to be exclusive. */
+  readonly exclusive?: ExclusiveClaim;
+}
+
+/**
+ * A broker's request that its exclusive consumer gets all messages of a queue. Of all brokers' claims, the highest
+ * priority wins, then the earliest, then the lowest broker id.
+ */
+export interface ExclusiveClaim {
+  readonly priority: number;
+  readonly sinceMs: number;
+}
+
+/** The claims of a broker's exclusive consumers at the time when its link broke. */
+export interface FormerClaims {
+  readonly broker: string;
+  readonly queues: readonly (readonly [queue: string, claim: ExclusiveClaim])[];
+}
+
+/** A broker's demand for a destination, and the path to that broker. */
+export interface DemandRoute {
+  /** A name, a pattern, or the result of `presenceIn`. */
+  readonly destination: string;
+  /**
+   * null: the demand has ended. Only topics have such routes, so that brokers that were unreachable learn about the
+   * end; a queue's route is removed instead.
+   */
+  readonly want: BrokerDemand | null;
+  /**
+   * The *stamp* [incarnation, mastership, change]: when the demand began or ended. Stamps are compared from left to
+   * right, and the later one wins. `mastership` rises with each master of the broker, and `change` under one master.
+   */
+  readonly since: DemandStamp;
+  /**
+   * The brokers on the path, from the next one to the one with the demand. Never empty; many routes share one array.
+   */
+  readonly path: readonly string[];
+}
+
+/** The last part of a stored route's stamp. Real routes count their changes from 1. */
+const storedChange = 0;
+
+/**
+ * Returns a *stored route* (ADR 0045). For example, Lyon has a durable subscription to a topic, and its link is down,
+ * so its route is gone. Paris still has that *interest* in its log. It announces the interest as a stored route, so
+ * that a new neighbour keeps its messages for Lyon too.
+ *
+ * The stamp is that of the interest with `storedChange`, so any real route of the same mastership replaces this one.
+ */
+export function toStoredRoute({ destination, broker, since, via = [] }: RemoteInterest): DemandRoute {
+  const [incarnation, mastership] = since;
+  return { destination, want: storedDemand, since: [incarnation, mastership, storedChange], path: [...via, broker] };
+}
+
+const storedDemand: BrokerDemand = { credit: null, durable: true, selectors: null };
+
+export function isStoredRoute({ want, since }: DemandRoute): boolean {
+  return since[2] === storedChange && want?.durable === true;
+}
+
+/** False while the queue is paused there, or its last workers are shutting down. The route then gets no messages. */
+export function isTaking({ want }: DemandRoute): boolean {
+  return want?.credit !== 0;
+}
+
+/** Whether the queue there is bound to topics, and so gets its own copies of their messages. */
+export function isCollecting({ want }: DemandRoute): boolean {
+  return want?.collects === true;
+}
+
+/** Changes in one broker's demand, as a neighbour announces them. */
+export interface BrokerAnnouncement {
+  /** The broker with the demand. */
+  readonly broker: string;
+  readonly set: readonly DemandRoute[];
+  /** Destinations that have no route through the announcing neighbour any more. */
+  readonly unset: readonly string[];
+}
+
+/**
+ * One `demand` message. The first announcement of a connection has all routes, in one message (`isComplete`) or in
+ * several (up to `isLastPart`). Later ones have only the changes.
+ */
+export interface DemandAnnouncement {
+  /** The announcement is complete and replaces everything announced over this link before. */
+  readonly isComplete: boolean;
+  /** With this part, a first announcement that was divided is complete. It replaces nothing. */
+  readonly isLastPart?: boolean;
+  readonly brokers: readonly BrokerAnnouncement[];
+}
+
+/** Whether the receiver knows all demand behind the link once it has applied the announcement. */
+export function completesDemand({ isComplete, isLastPart }: DemandAnnouncement): boolean {
+  return isComplete || isLastPart === true;
+}
+
+/** Compares what the consumers want. It ignores `filters`, `links` and `founded`, which describe the broker. */
+export function isSameDemand(left: BrokerDemand, right: BrokerDemand): boolean {
+  const sameMessages = isSameList(left.selectors, right.selectors) && isSameList(left.except, right.except);
+  const sameClaim =
+    left.exclusive?.priority === right.exclusive?.priority && left.exclusive?.sinceMs === right.exclusive?.sinceMs;
+  const sameKind = left.durable === right.durable && left.collects === right.collects;
+  return left.credit === right.credit && sameKind && sameMessages && sameClaim;
+}
+
+function isSameList(left?: readonly string[] | null, right?: readonly string[] | null): boolean {
+  return left && right ? left.length === right.length && left.every((one, i) => one === right[i]) : left === right;
+}
+
+/**
+ * Orders paths to the same broker: fewer hops first, then by names, so that all brokers choose alike. Negative: `left`
+ * is better.
+ */
+export function comparePaths(left: readonly string[], right: readonly string[]): number {
+  if (left.length !== right.length) return left.length - right.length;
+  for (let i = 0; i < left.length; i++) {
+    const ours = left[i]!;
+    const theirs = right[i]!;
+    if (ours !== theirs) return ours < theirs ? -1 : 1;
+  }
+  return 0;
+}

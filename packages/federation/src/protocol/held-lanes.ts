@@ -1,0 +1,396 @@
+import { DestinationIndex, splitComposite } from '@lockstep/core';
+
+import { LanePace } from './lane-pace.ts';
+import type { ReconnectDelay } from './reconnect-timer.ts';
+
+/**
+ * The messages of one destination for one broker, on one link (ADR 0061). They keep their order, so after a refusal
+ * they wait together. The first one that is sent again is the lane's *retry*.
+ */
+export interface Lane {
+  /** For a *shared lane*, the list of the topics and patterns that feed a full queue of the remote broker. */
+  readonly destination: string;
+  /** The broker to which a topic's messages or replies are addressed; `unaddressed` for a queue. */
+  readonly addressee: string;
+}
+
+export const unaddressed = '';
+
+/** A lane whose messages the remote broker refuses. */
+export interface RefusedLane extends Lane {
+  /** The destination of the refused message, also in a shared lane. */
+  readonly destination: string;
+  /** The topics and patterns of a shared lane; absent: the lane has one destination. */
+  readonly topics?: readonly string[];
+  /** When the link sends the lane's retry, or has sent it. */
+  readonly retryMs: number;
+}
+
+/** The transfers of the link that have no committed answer yet. */
+export interface OpenTransfers {
+  /** Identifies the *series*: the consecutive numbers that the link gives to its messages. */
+  readonly series: object;
+  /** The transfers up to this number are *settled*: the receiver's answer for them is committed here. */
+  readonly settled: number;
+  /**
+   * The highest number that a *chosen* message has or will get. The link chooses a message before the log numbers it.
+   */
+  readonly last: number;
+}
+
+/** If a lane has sent nothing this long after the end of its pause, it counts as having no messages. */
+const staleMs = 5000;
+/** Shortest time between two searches for pauses that have ended. */
+const searchEveryMs = 20;
+/**
+ * How many lanes of one addressee may send a second or later retry within the shortest pause. Each retry that passes
+ * allows two more.
+ */
+const retriesPerPause = 50;
+/**
+ * With more held lanes than this, retries take no turns, and a lane without messages is forgotten after `staleMs`
+ * instead of after the longest pause. Only a retry shows whether a lane's messages have expired. Without this limit,
+ * new topics could add lanes faster than the old lanes end.
+ */
+const crowdedFrom = 25_000;
+
+const noHolds: readonly Hold[] = [];
+
+/** The state of a lane that was refused lately. The lane is *held*, and sends nothing, while `left` is 0. */
+interface Hold extends Lane {
+  /** The topics and patterns of a shared lane; null: the lane has one destination. */
+  readonly topics: readonly string[] | null;
+  /** The destination of the message whose refusal has last stopped the lane. */
+  refusedDestination: string;
+  /**
+   * The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. Infinity: the lane
+   * sends without rounds.
+   */
+  round: number;
+  /** How many messages of the present round the link has not chosen yet. */
+  left: number;
+  /** The size of the round after the retry: half of the round that was last refused, and at least 2. */
+  resumedRound: number;
+  /**
+   * The length of the last pause; 0: only *copies* for several brokers were refused, each a single transfer of a topic
+   * message that is in the lanes of all these brokers.
+   */
+  pauseMs: number;
+  /** When the pause ends, or has ended. */
+  retryMs: number;
+  /** The time of the last refusal. */
+  refusedMs: number;
+  /** Chooses the length of each pause from how many messages were stored since the last one. */
+  readonly pace: LanePace;
+  /** The refusal that has stopped the lane, until its pause is chosen; null: there is none. */
+  refusal: { readonly atMs: number; readonly wasRetry: boolean } | null;
+}
+
+/**
+ * The lanes whose messages the remote broker has refused. Such a lane sends in rounds, and a round begins when all
+ * earlier transfers are settled. The refused messages are then back in their places, so the oldest goes first.
+ *
+ * For example, the remote broker has refused a message for Lyon, and then gets room for six:
+ *
+ *   round   messages   result
+ *   -       0          The lane pauses for a second.
+ *   1       1          The retry is stored.
+ *   2       2          Both are stored.
+ *   3       4          The last one is refused. The lane pauses again (`LanePace`), and goes on with rounds of 1, 2, 4.
+ *
+ * A topic that feeds several full queues is in several lanes. Its messages wait while any of them is held, and count
+ * towards the rounds of all.
+ */
+export class HeldLanes {
+  readonly #pause: ReconnectDelay;
+  readonly #roundMax: number;
+  /** By addressee, then destination. No inner map is empty. */
+  readonly #holds = new Map<string, Map<string, Hold>>();
+  /** The shared lanes among `#holds`, by their topics and patterns. */
+  readonly #shared = new DestinationIndex<Hold>();
+  /**
+   * A hold whose `left` is 0 passes these three in order. It is stopped until the next `advance`. It is then settling
+   * until its transfers have their answers. After a refusal, it is finally pausing until `retryMs`.
+   */
+  readonly #stopped = new Set<Hold>();
+  readonly #settling = new Map<Hold, OpenTransfers>();
+  readonly #pausing = new Set<Hold>();
+  /** How many more paused lanes of each addressee may send a retry before `#allowedUntilMs`. */
+  readonly #allowedRetries = new Map<string, number>();
+  #allowedUntilMs = 0;
+  #searchedMs = -Infinity;
+  /** When `advance` is due even if no transfer is settled; Infinity: no lane is held. */
+  dueMs: number = Infinity;
+
+  /**
+   * `pause`: the usual first pause (`ms`), and the longest one (`msMax`). `roundMax`: once a lane's round would exceed
+   * this many messages, the lane sends without rounds. With 0 it never has rounds, and each refusal counts as that of a
+   * retry.
+   */
+  constructor(pause: ReconnectDelay, roundMax: number) {
+    this.#pause = pause;
+    this.#roundMax = roundMax;
+  }
+
+  get isEmpty(): boolean {
+    return this.#holds.size === 0;
+  }
+
+  /** The number of lanes that were refused lately. */
+  get size(): number {
+    return [...this.#holds.values()].reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /**
+   * The remote broker has refused a transfer for these addressees. `shared`: the lanes that its refusal names. For each
+   * addressee, this stops those of the named lanes that have the destination, or else the destination's own lane.
+   */
+  noteRefusal(destination: string, addressees: readonly string[], nowMs: number, shared: readonly Lane[] = []): void {
+    for (const addressee of addressees) {
+      const holdOf = (lane: string): Hold =>
+        this.#find(lane, addressee) ?? this.#add(lane, addressee, destination, nowMs);
+      const named = shared.filter((lane) => lane.addressee === addressee).map((lane) => holdOf(lane.destination));
+      // A lane without the refused message would not keep the link from sending that message again at once.
+      const holds = this.#findAll(destination, addressee).filter((hold) => named.includes(hold));
+      for (const hold of holds.length > 0 ? holds : [holdOf(destination)])
+        this.#refuse(hold, destination, addressees.length === 1, nowMs);
+    }
+  }
+
+  #refuse(hold: Hold, destination: string, isOnlyAddressee: boolean, nowMs: number): void {
+    hold.refusedMs = nowMs;
+    hold.pace.noteRefused();
+    // Of several messages that were in flight together, only the first refusal counts.
+    if (hold.round === 0) return;
+    hold.refusedDestination = destination;
+    const wasRetry = hold.round === 1 || this.#roundMax === 0;
+    // A copy for several brokers does not show which of them lacks room. Their separate retries will show it, so they
+    // need no long pause.
+    if (isOnlyAddressee) hold.refusal = { atMs: nowMs, wasRetry };
+    else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
+    // After its retry, the lane goes on with half of the round that was refused.
+    if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
+    // `advance` chooses the pause when it knows how many messages were stored.
+    hold.retryMs = nowMs + (isOnlyAddressee ? this.#pause.ms : hold.pauseMs);
+    hold.round = 0;
+    this.#stop(hold);
+  }
+
+  /** The link has chosen a message of the destination. */
+  spend(destination: string, addressee: string): void {
+    for (const hold of this.#findAll(destination, addressee)) {
+      hold.pace.noteSent();
+      if (--hold.left === 0) this.#stop(hold);
+    }
+  }
+
+  /** Whether the link must choose no message of the destination now. `advance` reports when a lane's hold ends. */
+  isHeld(destination: string, addressee: string): boolean {
+    return this.#findAll(destination, addressee).some(({ left }) => left === 0);
+  }
+
+  /** Returns a shared lane that holds the topic now. */
+  findHeldShared(topic: string, addressee: string): Lane | undefined {
+    return this.#findAll(topic, addressee).find(({ topics, left }) => topics !== null && left === 0);
+  }
+
+  /** Like `isHeld`, for this lane alone. */
+  isLaneHeld({ destination, addressee }: Lane): boolean {
+    return this.#find(destination, addressee)?.left === 0;
+  }
+
+  /** Whether the destination's next message, or the one that is being sent, is the retry of a lane. */
+  isRetrying(destination: string, addressee: string): boolean {
+    return this.#findAll(destination, addressee).some(({ round }) => round === 1);
+  }
+
+  isPaused(destination: string, addressee: string, nowMs: number): boolean {
+    return this.#findAll(destination, addressee).some(({ retryMs }) => retryMs > nowMs);
+  }
+
+  /**
+   * Whether a lane of the destination was refused within the longest pause, even if messages have been stored since.
+   */
+  hasRefusedLately(destination: string, addressee: string): boolean {
+    return this.#findAll(destination, addressee).length > 0;
+  }
+
+  /** Like `hasRefusedLately`, for any lane of that broker. */
+  hasLanesOf(addressee: string): boolean {
+    return this.#holds.has(addressee);
+  }
+
+  /** Begins the rounds that are due. Returns the lanes for which `isHeld` or `hasRefusedLately` has become false. */
+  advance(transfers: OpenTransfers, nowMs: number): readonly Lane[] {
+    const released: Lane[] = [];
+    for (const hold of this.#stopped) this.#settling.set(hold, transfers);
+    this.#stopped.clear();
+    for (const [hold, awaited] of this.#settling) {
+      // The holds are in the order in which they have stopped, so the first one that must wait ends the loop. A chosen
+      // message that was gone before the log numbered it gets no number, so `last` can fall.
+      if (awaited.series === transfers.series && transfers.settled < Math.min(awaited.last, transfers.last)) break;
+      this.#settling.delete(hold);
+      choosePause(hold);
+      // The lane goes on at once if nothing of its round was refused, or if the refusal needs no pause.
+      if (hold.round > 0 || hold.pauseMs === 0) released.push(this.#beginRound(hold));
+      else {
+        this.#pausing.add(hold);
+        this.dueMs = Math.min(this.dueMs, hold.retryMs);
+      }
+    }
+    if (nowMs >= Math.max(this.dueMs, this.#searchedMs + searchEveryMs)) {
+      this.#searchedMs = nowMs;
+      this.dueMs = Math.min(this.#endPauses(nowMs, released), this.#forgetOld(nowMs, released));
+    }
+    this.dueMs = Math.max(this.dueMs, this.#searchedMs + searchEveryMs);
+    return released;
+  }
+
+  /**
+   * Lists the lanes whose retry has not passed yet: it is still to come, or has been due for less than `staleMs`. Lanes
+   * without a pause are left out, because their refusal may have been for another broker.
+   */
+  list(nowMs: number): readonly RefusedLane[] {
+    return [...this.#all()]
+      .filter(
+        ({ round, pauseMs, refusal, retryMs }) =>
+          (pauseMs > 0 || refusal !== null) && (round === 0 || (round === 1 && retryMs + staleMs > nowMs)),
+      )
+      .map(({ refusedDestination: destination, addressee, retryMs, topics }) => ({
+        destination,
+        addressee,
+        retryMs,
+        ...(topics && { topics }),
+      }));
+  }
+
+  /**
+   * Lets the lane send its next round. After a refusal, that is the retry. After the retry, it has `resumedRound`
+   * messages, and each later one has twice as many as the one before. A round above `#roundMax` becomes Infinity.
+   */
+  #beginRound(hold: Hold): Hold {
+    let round = Math.max(1, 2 * hold.round);
+    if (hold.round === 1 && hold.pauseMs === 0) {
+      // Only a copy for several brokers was refused, and this lane's own retry has passed at once. So it was another of
+      // those brokers that lacked room.
+      this.#forget(hold);
+    } else if (hold.round === 1) {
+      round = hold.resumedRound;
+      this.#allowRetries(hold.addressee, 2);
+      // A paused lane that waits for its turn may use these retries now.
+      if (this.#pausing.size > 0) this.dueMs = 0;
+    }
+    hold.round = round > this.#roundMax ? Infinity : round;
+    hold.left = hold.round;
+    return hold;
+  }
+
+  /**
+   * Ends the pauses that are over. A full broker refuses all its topics, and the retries of thousands of lanes would
+   * fill a slow line, so the lanes take turns. A lane's first retry does not wait for its turn, because its refusal may
+   * have had a brief cause. Returns when the next pause can end.
+   */
+  #endPauses(nowMs: number, released: Lane[]): number {
+    if (nowMs >= this.#allowedUntilMs) {
+      this.#allowedRetries.clear();
+      this.#allowedUntilMs = nowMs + this.#pause.ms;
+    }
+    let nextMs = Infinity;
+    for (const hold of this.#pausing) {
+      // Only refused retries make a pause longer than the usual first one.
+      const takesTurns = hold.pauseMs > this.#pause.ms && this.#pausing.size <= crowdedFrom;
+      if (hold.retryMs > nowMs) nextMs = Math.min(nextMs, hold.retryMs);
+      else if (takesTurns && this.#allowedRetries.get(hold.addressee) === 0)
+        nextMs = Math.min(nextMs, this.#allowedUntilMs);
+      else {
+        if (takesTurns) this.#allowRetries(hold.addressee, -1);
+        this.#pausing.delete(hold);
+        hold.retryMs = nowMs;
+        released.push(this.#beginRound(hold));
+      }
+    }
+    return nextMs;
+  }
+
+  #allowRetries(addressee: string, more: number): void {
+    this.#allowedRetries.set(addressee, (this.#allowedRetries.get(addressee) ?? retriesPerPause) + more);
+  }
+
+  /**
+   * Forgets the lanes that have not been refused for a long time. Returns when the next lane may be forgotten. A lane
+   * that is held now is never forgotten, and is looked at again after `staleMs`.
+   */
+  #forgetOld(nowMs: number, released: Lane[]): number {
+    const keptMs = this.size > crowdedFrom ? 0 : this.#pause.msMax;
+    let nextMs = Infinity;
+    for (const hold of this.#all()) {
+      const forgetMs = Math.max(hold.retryMs + staleMs, hold.refusedMs + keptMs);
+      if (nowMs < forgetMs) nextMs = Math.min(nextMs, forgetMs);
+      else if (hold.left === 0) nextMs = Math.min(nextMs, nowMs + staleMs);
+      else {
+        this.#forget(hold);
+        released.push(hold);
+      }
+    }
+    return nextMs;
+  }
+
+  #stop(hold: Hold): void {
+    hold.left = 0;
+    this.#settling.delete(hold);
+    this.#pausing.delete(hold);
+    this.#stopped.add(hold);
+  }
+
+  #find(destination: string, addressee: string): Hold | undefined {
+    return this.isEmpty ? undefined : this.#holds.get(addressee)?.get(destination);
+  }
+
+  /** Returns the holds of the destination's own lane, and of the shared lanes that it is in. */
+  #findAll(destination: string, addressee: string): readonly Hold[] {
+    if (!this.#holds.has(addressee)) return noHolds;
+    const own = this.#find(destination, addressee);
+    const holds = own === undefined ? [] : [own];
+    for (const hold of this.#shared.find(destination))
+      if (hold.addressee === addressee && hold !== own) holds.push(hold);
+    return holds;
+  }
+
+  /**
+   * Adds a hold that does not limit its lane yet. The lane is shared if its name is not the refused destination itself.
+   * That name is then a list of topics and patterns, which `splitComposite` takes apart.
+   */
+  #add(destination: string, addressee: string, refusedDestination: string, nowMs: number): Hold {
+    const topics = destination === refusedDestination ? null : splitComposite(destination);
+    const lane = { destination, addressee, topics, refusedDestination };
+    const rounds = { round: Infinity, left: Infinity, resumedRound: 2 };
+    const pauses = { pauseMs: 0, retryMs: nowMs, refusedMs: nowMs, pace: new LanePace(this.#pause), refusal: null };
+    const hold = { ...lane, ...rounds, ...pauses };
+    for (const topic of topics ?? []) this.#shared.add(topic, hold);
+    this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(destination, hold));
+    this.dueMs = Math.min(this.dueMs, nowMs + this.#pause.msMax);
+    return hold;
+  }
+
+  #forget(hold: Hold): void {
+    const { destination, addressee, topics } = hold;
+    for (const topic of topics ?? []) this.#shared.delete(topic, hold);
+    const holds = this.#holds.get(addressee)!;
+    holds.delete(destination);
+    if (holds.size === 0) this.#holds.delete(addressee);
+    if (this.isEmpty) this.dueMs = Infinity;
+  }
+
+  *#all(): Iterable<Hold> {
+    for (const holds of this.#holds.values()) yield* holds.values();
+  }
+}
+
+/** Sets the pause for the refusal that has stopped the lane, if any. The pause counts from the time of that refusal. */
+function choosePause(hold: Hold): void {
+  if (hold.refusal === null) return;
+  const { atMs, wasRetry } = hold.refusal;
+  hold.refusal = null;
+  hold.pauseMs = hold.pace.nextPause(hold.pauseMs, wasRetry, atMs);
+  hold.retryMs = atMs + hold.pauseMs;
+}

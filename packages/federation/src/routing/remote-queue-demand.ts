@@ -1,0 +1,240 @@
+import { hasWildcard } from '@lockstep/core';
+import type {
+  ChosenLinkCredit,
+  ForwardedMessage,
+  OfferedMessage,
+  QueueOnLink,
+  RemoteConsumer,
+  RemoteDemand,
+} from '@lockstep/core';
+import { hostOf } from '@lockstep/kernel';
+
+import { isCollecting, presenceIn } from '../demand/demand-route.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+import { unaddressed } from '../protocol/held-lanes.ts';
+import type { Link } from '../protocol/link.ts';
+import type { MessageRouter } from './message-router.ts';
+
+/**
+ * The distance of a link that takes a queue without demand (`static`). It exceeds that of any demand, so the link gets
+ * only what no consumer has capacity for.
+ */
+const staticDistance = 1000;
+/** Queues that are resumed in one turn, of all that wait for the same link or pattern. */
+const resumedPerTurnMax = 100;
+/** In place of a pattern: the queues that wait for the link's window, and not for credit. */
+const wholeLink = '';
+
+export interface RemoteQueueDemandParts {
+  /**
+   * `routesFor` returns the routes that match a queue, including those of patterns, and `routesNamed` those with
+   * exactly that name. Each comes with its `broker`, and the `link` with which its path begins.
+   */
+  readonly demand: NetworkDemand;
+  readonly router: MessageRouter;
+  /**
+   * By name. A link's `window.isOpen` is the limit on bytes, and `freeWindow` the number of messages that it can still
+   * take. `passes` checks its filter, its limit on a message's size, and that the queue's lane is not held.
+   */
+  readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
+  /** False: the link has the same rank as local clients. */
+  readonly prefersLocal: (link: string) => boolean;
+  /**
+   * Whether the log has a lasting statement about the queue here, for example that it collects the messages of topics.
+   */
+  readonly isDeclared: (queue: string) => boolean;
+  readonly now: () => number;
+}
+
+/**
+ * Answers the dispatcher's questions about links: which of them want a queue's messages, and whether one can take a
+ * message now. For that, a link needs *credit* from the receiver for the queue or for a matching pattern, and a free
+ * *window*, which is the sender's own limit on unconfirmed messages.
+ *
+ * *Demand* says that a broker wants a queue or pattern, and a *route* is demand with the path to that broker. A *lane*
+ * is the messages of one destination on a link. After a refusal, it is *held* for a pause, and then sends in small
+ * *rounds*.
+ *
+ * Invariant: a queue that was turned away is named by `takeResumed` once the link can take its messages, because the
+ * dispatcher does not ask again by itself.
+ *
+ * For example, a worker at Lyon subscribes to /queue/jobs.>, so all matching queues share the credit of that pattern:
+ *
+ * 1. The dispatcher gives a message of /queue/jobs.a to the link. `reserve` takes the last credit.
+ * 2. `hasCapacity` is now false for /queue/jobs.a and /queue/jobs.b. Both wait in `#blocked`, under the pattern.
+ * 3. Lyon grants more credit. `takeResumed` returns /queue/jobs.b first, because /queue/jobs.a was served last.
+ */
+export class RemoteQueueDemand implements RemoteDemand {
+  readonly #parts: RemoteQueueDemandParts;
+  /**
+   * The queues that wait, by link and then by what they wait for: the credit of a pattern, or the link's window
+   * (`wholeLink`). Each set is in the order of the queues' turns. No inner map or set is empty.
+   *
+   * A queue that waits for the credit of its own name needs no entry, because the grant names it (`resume`).
+   */
+  readonly #blocked = new Map<string, Map<string, Set<string>>>();
+  /** The queue whose message was last offered to each link while its window was open. */
+  readonly #lastServed = new Map<string, string>();
+  /** What the next `takeResumed` returns. */
+  readonly #resumed: QueueOnLink[] = [];
+
+  constructor(parts: RemoteQueueDemandParts) {
+    this.#parts = parts;
+  }
+
+  consumersFor(queue: string): readonly RemoteConsumer[] {
+    const { demand, links, prefersLocal, isDeclared } = this.#parts;
+    const routes = demand.routesFor(queue);
+    // A broker with an exclusive consumer announces a *claim*, and all brokers agree on the claim that wins.
+    const exclusiveLink = demand.claims.findExclusive(queue)?.link;
+    return [...links.values()].flatMap((link): RemoteConsumer[] => {
+      const { name, peer, messageBytesMax: bytesMax } = link;
+      const behind = routes.filter((found) => found.link === name);
+      const isStatic = link.isStatic(queue);
+      if (behind.length === 0 && !isStatic) return [];
+      // The empty selector stands for a consumer that takes all messages.
+      const selectors = behind.flatMap(({ route }) => route.want?.selectors ?? ['']);
+      const hops = isStatic ? staticDistance : Math.min(...behind.map(({ route }) => route.path.length));
+      return [
+        {
+          link: name,
+          peer,
+          bytesMax,
+          brokers: behind.map(({ broker }) => broker),
+          selectors: isStatic || selectors.includes('') ? null : selectors,
+          distance: behind.length > 0 && !prefersLocal(name) ? 0 : hops,
+          exclusive: name === exclusiveLink,
+          hasOwnCopies: !isStatic && behind.every(({ route }) => isCollecting(route)) && isDeclared(queue),
+        },
+      ];
+    });
+  }
+
+  isReachable(broker: string, host: string): boolean {
+    // Each broker announces a route for `presenceIn`, whether or not it wants anything.
+    return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
+  }
+
+  isLineBusy(broker: string, host: string): boolean {
+    return this.#linkTowards(broker, host)?.isBusy(this.#parts.now()) === true;
+  }
+
+  passesRefused(topic: string, broker: string): boolean {
+    const link = this.#linkTowards(broker, hostOf(topic));
+    if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
+    return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, this.#parts.now());
+  }
+
+  /** After false, the queue waits for the window if that is full, and otherwise for credit. */
+  hasCapacity(queue: string, name: string): boolean {
+    const { router, links, now } = this.#parts;
+    const link = links.get(name);
+    const nowMs = now();
+    if (link === undefined) return false;
+    if (!canTake(link, wholeLink, nowMs)) {
+      this.#block(name, wholeLink, queue);
+      return false;
+    }
+    if (router.hasCapacity(queue, link, nowMs)) return true;
+    // If the link stops the queue itself, for example because its lane is held, more credit would not help. The size 0
+    // leaves the limit on a message's size out of the check.
+    if (link.passes(queue, 0)) this.#blockForPatterns(name, queue);
+    return false;
+  }
+
+  /** True if messages of the queue wait because the link is busy. */
+  waitsForLink(queue: string, link: string): boolean {
+    return this.#blocked.get(link)?.get(wholeLink)?.has(queue) === true;
+  }
+
+  /** True if any queue waits because the link is busy. */
+  isAwaited(link: string): boolean {
+    return this.#blocked.get(link)?.has(wholeLink) === true;
+  }
+
+  /** The link may have credit for the queue again. */
+  resume(queue: string, link: string): void {
+    this.#resumed.push([queue, link]);
+  }
+
+  /** Returns queues for which links may have credit again. If there are any, call it again in the next turn. */
+  takeResumed(): readonly QueueOnLink[] {
+    for (const [name, byPattern] of this.#blocked) {
+      const link = this.#parts.links.get(name);
+      for (const [pattern, queues] of byPattern) {
+        // The link or the pattern's demand is gone, so no credit will come.
+        const isOver =
+          link === undefined || (pattern !== wholeLink && this.#parts.demand.routesNamed(pattern).length === 0);
+        if (!isOver && canTake(link, pattern, this.#parts.now())) this.#resumeSome(name, queues);
+        if (isOver || queues.size === 0) byPattern.delete(pattern);
+      }
+      if (byPattern.size === 0) this.#blocked.delete(name);
+    }
+    return this.#resumed.splice(0);
+  }
+
+  choose(message: OfferedMessage, name: string): ChosenLinkCredit | number | null {
+    const link = this.#parts.links.get(name);
+    const nowMs = this.#parts.now();
+    if (link?.window.isOpen !== true) return null;
+    this.#lastServed.set(name, message.destination);
+    return this.#parts.router.routeQueueMessage(message, link, nowMs);
+  }
+
+  isWantedBehind({ destination, bytes, selects }: OfferedMessage, name: string): boolean {
+    const { demand, links } = this.#parts;
+    if (links.get(name)?.passes(destination, bytes) !== true) return false;
+    return demand
+      .routesFor(destination)
+      .some(({ link, route }) => link === name && route.want?.selectors?.some(selects) !== false);
+  }
+
+  reserve({ link: name, creditKey }: ChosenLinkCredit, destination: string, bytes: number): void {
+    const link = this.#parts.links.get(name)!;
+    const nowMs = this.#parts.now();
+    // A message counts against the credit, the window, and the round of its lane if that is recovering from a refusal.
+    link.reserve(creditKey, bytes, nowMs);
+    link.window.reserve(bytes, nowMs);
+    link.lanes.spend(destination, unaddressed);
+  }
+
+  returnCredit({ link: name, creditKey }: ChosenLinkCredit): void {
+    const link = this.#parts.links.get(name);
+    link?.cancelReservation(creditKey);
+    link?.window.cancelReservation();
+    if (creditKey !== null) this.resume(creditKey, name);
+  }
+
+  #linkTowards(broker: string, host: string): Link<ForwardedMessage> | undefined {
+    const { demand, links } = this.#parts;
+    return links.get(demand.findAnyRoute(host, broker)?.link ?? '');
+  }
+
+  /** Lets the queue wait for the credit of each pattern behind the link that matches it. */
+  #blockForPatterns(link: string, queue: string): void {
+    for (const { link: via, route } of this.#parts.demand.routesFor(queue))
+      if (via === link && hasWildcard(route.destination)) this.#block(link, route.destination, queue);
+  }
+
+  #block(link: string, pattern: string, queue: string): void {
+    const byPattern = this.#blocked.getOrInsertComputed(link, () => new Map());
+    byPattern.getOrInsertComputed(pattern, () => new Set()).add(queue);
+  }
+
+  #resumeSome(link: string, queues: Set<string>): void {
+    // The first queue may use all the capacity, so they take turns.
+    const last = this.#lastServed.get(link);
+    if (last !== undefined && queues.delete(last)) queues.add(last);
+    let count = 0;
+    for (const queue of queues) {
+      if (count++ === resumedPerTurnMax) return;
+      queues.delete(queue);
+      this.resume(queue, link);
+    }
+  }
+}
+
+/** Whether the link's window is free, and the link has credit for the pattern, unless that is `wholeLink`. */
+function canTake(link: Link<ForwardedMessage>, pattern: string, nowMs: number): boolean {
+  return link.window.isOpen && (pattern === wholeLink ? link.freeWindow(nowMs) : link.capacityFor(pattern, nowMs)) > 0;
+}

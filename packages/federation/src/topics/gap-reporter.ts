@@ -1,0 +1,199 @@
+import { CarriedTopics, hasWildcard } from '@lockstep/core';
+import type { BrokerGap, ForwardedMessage, InterestChange, MissedTopics } from '@lockstep/core';
+import { allTopics, hostOf, inHost, isNamedTopic, temporaryDestinationDemand } from '@lockstep/kernel';
+
+import type { ConnectionPort } from '../broker-links.ts';
+import type { DemandChange } from '../demand/network-demand.ts';
+import type { LinkContext } from '../link-context.ts';
+import type { GapNotice } from '../protocol/messages.ts';
+
+/** The interval between the notices that no message follows. */
+const reportEveryMs = 1000;
+/** No route is this long, so a notice with more hops has gone in a circle. */
+const hopsMax = 64;
+/** The size of a notice without its topics. */
+const noticeBytes = 150;
+
+/**
+ * Tells brokers of the topic messages that they may have missed, so that their subscribers get `gap:true`. The broker
+ * that notices the loss reports it. A message is lost in one of three ways:
+ *
+ * - It is not stored, and a link drops it (`UnstoredMessages.countDropped`).
+ * - It is not stored, and is in transit when its connection ends. Nobody confirms such messages, so both ends assume a
+ *   loss in the topics that the connection has lately carried (`CarriedTopics`).
+ * - It is published after the *interest*, the log's note that a broker wants its topic, has expired in an outage.
+ *
+ * For example, Paris drops a message of /topic/prices for Nice, because its link to Lyon is down. When the link is
+ * back, Paris sends a `GapNotice` before its next message for Nice, and Lyon does the same. Nice logs the notice, and
+ * each of its nodes marks the next message of the subscribers of that topic.
+ *
+ * Invariants:
+ *
+ * - No message for a broker leaves over a link before the notice of an earlier loss.
+ * - A link carries at most one notice for each message and broker, and a further one each `reportEveryMs`.
+ * - While a broker that must be told is unreachable, the log says so (`untoldGaps`). The next master then tells it of a
+ *   gap in all topics.
+ */
+export class GapReporter {
+  readonly #context: LinkContext;
+  readonly #connections: ConnectionPort;
+  readonly #missed: MissedTopics;
+  /** By link. */
+  readonly #carried = new Map<string, CarriedTopics>();
+  /** The keys of `untoldGaps`, with this master's proposals. */
+  readonly #logged: Set<string>;
+  /** The records of this broker itself whose entries wait for the log. */
+  readonly #proposing = new WeakSet<BrokerGap>();
+  #nextReportMs = 0;
+
+  constructor(context: LinkContext, connections: ConnectionPort) {
+    const { state, unstored } = context.local;
+    this.#context = context;
+    this.#connections = connections;
+    this.#missed = unstored.missed;
+    this.#logged = new Set(state.untoldGaps.keys());
+    for (const { broker, host, sinceMs } of state.untoldGaps.values()) {
+      this.#missed.addMessage(broker, inHost(host, allTopics), sinceMs);
+      unstored.noteMissedNow(broker, inHost(host, allTopics));
+    }
+  }
+
+  /** When `reportDue` has work; Infinity: never. */
+  get nextMs(): number {
+    return this.#missed.changed.size === 0 ? Infinity : this.#nextReportMs;
+  }
+
+  /** Reports the losses that no message has followed. */
+  reportDue(): void {
+    if (this.#missed.changed.size === 0) return;
+    const nowMs = this.#context.local.now();
+    if (nowMs < this.#nextReportMs) return;
+    this.#nextReportMs = nowMs + reportEveryMs;
+    for (const missed of [...this.#missed.changed]) this.#report(missed);
+  }
+
+  /** Call it directly before a topic's message is written to a link. */
+  reportBefore(link: string, { destination, to }: ForwardedMessage): void {
+    if (this.#missed.changed.size === 0) return;
+    const { local, links } = this.#context;
+    for (const [broker] of to) {
+      const missed = this.#missed.get(broker, hostOf(destination));
+      if (missed === undefined || !this.#missed.changed.has(missed)) continue;
+      // Only the notices that a message follows count for the rate limit, so that notices cannot keep all messages out.
+      const bytes = noticeBytes + [...missed.topics].join().length;
+      links.get(link)!.spendRate(bytes, local.now());
+      this.#report(missed);
+    }
+  }
+
+  /** The link has sent or received a message that is not stored. */
+  noteCarried(link: string, { destination, timestampMs, to }: ForwardedMessage): void {
+    const carried = this.#carriedBy(link);
+    for (const [broker] of to) carried.addMessage(broker, destination, timestampMs);
+  }
+
+  handleDisconnect(link: string): void {
+    this.#carried.get(link)?.end(this.#context.local.now(), this.#missed);
+    this.#carried.delete(link);
+  }
+
+  /** `demanded`: the routes that have changed. `changes`: the resulting changes of interests. */
+  handleDemandChanges(demanded: readonly DemandChange[], changes: readonly InterestChange[]): void {
+    const { local, demand } = this.#context;
+    for (const { destination, broker, interest } of changes) {
+      const hasExpired = interest === null && demand.findAnyRoute(hostOf(destination), broker) === undefined;
+      if (hasExpired) local.unstored.noteMissedNow(broker, destination);
+    }
+    if (this.#missed.isEmpty) return;
+    // A notice that has had no route may have one now, and then goes at once.
+    for (const { destination, broker } of demanded) {
+      const missed = this.#missed.get(broker, hostOf(destination));
+      if (missed === undefined) continue;
+      this.#missed.changed.add(missed);
+      this.#nextReportMs = 0;
+    }
+  }
+
+  /** Takes a notice from a link of that virtual host, for this broker or a further one. */
+  receive(notice: GapNotice, host: string): void {
+    const { local, self, demand } = this.#context;
+    const { broker, hops } = notice;
+    const isKnown =
+      broker === self.broker ||
+      demand.findAnyRoute(host, broker) !== undefined ||
+      local.state.interests.get(inHost(host, temporaryDestinationDemand), broker) !== undefined;
+    if (!isKnown || hops > hopsMax) return;
+    const topics = notice.topics.filter((topic) => isNamedTopic(topic) && hostOf(topic) === host);
+    this.#missed.addNotice({ ...notice, topics });
+    const missed = this.#missed.get(broker, host);
+    if (missed !== undefined) this.#report(missed);
+  }
+
+  #report(missed: BrokerGap): void {
+    const { self, demand } = this.#context;
+    this.#missed.changed.delete(missed);
+    if (missed.broker === self.broker) return this.#tellSubscribers(missed);
+    const general = demand.findAnyRoute(missed.host, missed.broker);
+    if (general !== undefined)
+      for (const [link, topics] of this.#takeByLink(missed, general.link)) this.#send(link, missed, topics);
+    if (missed.topics.size === 0) this.#missed.delete(missed);
+    this.#logUntold(missed);
+  }
+
+  /** The entry waits in line with the messages from links, and includes the losses that are noted until its turn. */
+  #tellSubscribers(missed: BrokerGap): void {
+    const { local, proposals } = this.#context;
+    if (this.#proposing.has(missed)) return;
+    this.#proposing.add(missed);
+    proposals.add(() => {
+      const isAccepted = local.writer.reportMissed(missed);
+      if (isAccepted) this.#missed.delete(missed);
+      return isAccepted;
+    });
+  }
+
+  /**
+   * Removes the topics that have a route from the record, and returns them by link. A topic's name takes the way of its
+   * messages, so it passes no filter that stops them. `generalLink` leads to the broker regardless of filters.
+   */
+  #takeByLink({ broker, host, topics }: BrokerGap, generalLink: string): ReadonlyMap<string, readonly string[]> {
+    const { local, router, links } = this.#context;
+    const byLink = new Map<string, string[]>();
+    for (const topic of topics) {
+      const routed = router.linkTo({ destination: topic, path: [], arrivedMs: 0, bytes: 0 }, broker)?.name;
+      const link = routed ?? (hasWildcard(topic) ? generalLink : undefined);
+      // The routes of a link that has just broken end over several turns.
+      if (link !== undefined && links.get(link)?.state === 'open') {
+        const named = routed === undefined ? inHost(host, allTopics) : topic;
+        byLink.set(link, [...(byLink.get(link) ?? []), named]);
+        topics.delete(topic);
+      } else if (link === undefined && local.state.isExcluded(topic, broker, [])) topics.delete(topic);
+    }
+    return byLink;
+  }
+
+  /** The notice passes the link's outbox. Its timestamps keep the mark from older messages that still wait there. */
+  #send(name: string, { broker, firstMs, lastMs, hops }: BrokerGap, topics: readonly string[]): void {
+    if (this.#context.links.get(name)?.takesGaps !== true) return;
+    const notice = { type: 'gap', broker, topics, firstMs, lastMs, hops: hops + 1 } as const;
+    this.#connections.send(name, notice);
+    // A notice has no confirmation either.
+    this.#carriedBy(name).addNotice({ ...notice, hops });
+  }
+
+  #logUntold({ key, broker, host, topics, firstMs }: BrokerGap): void {
+    const { local, proposals } = this.#context;
+    const isUntold = topics.size > 0;
+    if (isUntold === this.#logged.has(key)) return;
+    if (isUntold) this.#logged.add(key);
+    else this.#logged.delete(key);
+    const gap = { broker, host, sinceMs: Math.floor(firstMs) };
+    proposals.add(() => local.propose({ type: 'untoldGap', gap, isUntold }));
+  }
+
+  #carriedBy(link: string): MissedTopics {
+    let carried = this.#carried.get(link);
+    if (carried === undefined) this.#carried.set(link, (carried = new CarriedTopics()));
+    return carried.at(this.#context.local.now());
+  }
+}

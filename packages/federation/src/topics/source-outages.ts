@@ -1,0 +1,125 @@
+import { isOtherProduct, keyInHost } from '@lockstep/core';
+
+import { presenceIn } from '../demand/demand-route.ts';
+import type { LinkContext } from '../link-context.ts';
+
+/** Two brokers notice the end of their connection at times that differ by up to this part of `holdMs`. */
+const marginShare = 1 / 4;
+/** The clock of the other broker may be behind by this much. */
+const clockMarginMs = 1000;
+
+/** A time in which a source cannot be reached in the virtual host `host`. The source keeps no messages from `gapFromMs` on. */
+interface Outage {
+  readonly host: string;
+  readonly gapFromMs: number;
+  /** The subscribers have been told while the outage lasts. */
+  isReported: boolean;
+}
+
+/**
+ * Tells this broker's subscribers of topics when they may have missed messages of a *source*: a broker that sends to
+ * this one, directly or through others. A source keeps its messages for an unreachable subscriber only for `holdMs`,
+ * and another product keeps none.
+ *
+ * For example, the link from Paris is down from 12:00 to 12:05. Paris keeps the messages up to 12:01, and sends them at
+ * 12:05, so the gap comes behind these. A subscriber here gets `gap:true` with its first message that was sent after
+ * 12:01, which may come from a local producer. It gets it again with the first one that was sent after 12:03, halfway
+ * through the gap, because Paris has dropped further messages since the first mark.
+ *
+ * The second mark must come after the messages that Paris has kept, and no later than the first one after the gap. This
+ * broker knows neither end of the gap exactly, and the middle is furthest from both.
+ */
+export class SourceOutages {
+  readonly #context: LinkContext;
+  readonly #startedMs: number;
+  /** The sources that are reached, and those that are away, by broker and virtual host. No source is in both. */
+  readonly #reached = new Set<string>();
+  readonly #outages = new Map<string, Outage>();
+  /** The brokers that have sent messages before this node became the master, which was at about `#startedMs`. */
+  readonly #earlierSenders: ReadonlySet<string>;
+  /** When `reportDue` has work. */
+  nextMs: number = Infinity;
+
+  constructor(context: LinkContext) {
+    this.#context = context;
+    this.#startedMs = context.local.now();
+    this.#earlierSenders = new Set(Array.from(context.local.state.receivedProgress(), ({ id }) => id.broker));
+  }
+
+  /**
+   * A link or a route to that broker has come or gone. If the source is lost, an outage begins. If it has returned too
+   * late, the gap is reported. Otherwise nothing is reported.
+   */
+  update(broker: string, host: string): void {
+    const { local, options } = this.#context;
+    const key = keyInHost(broker, host);
+    const nowMs = local.now();
+    if (!this.#isReached(broker, host)) {
+      if (!this.#reached.delete(key)) return;
+      const gapFromMs = isOtherProduct(broker) ? nowMs : nowMs + options.holdMs;
+      this.#outages.set(key, { host, gapFromMs, isReported: false });
+      this.nextMs = Math.min(this.nextMs, gapFromMs);
+      return;
+    }
+    if (this.#reached.has(key)) return;
+    this.#reached.add(key);
+    const gapFromMs = this.#outages.get(key)?.gapFromMs ?? this.#assumeGapStart(broker);
+    this.#outages.delete(key);
+    // The source may have noticed the outage earlier than this broker, so a return within the margin counts as a gap
+    // too. The mark lies at least `clockMarginMs` in the past, so that the source's next message gets it.
+    if (nowMs >= gapFromMs - marginShare * options.holdMs)
+      this.#report(host, Math.min((gapFromMs + nowMs) / 2, nowMs - clockMarginMs));
+  }
+
+  /** Reports the outages in which the source has begun to drop messages. */
+  reportDue(): void {
+    const { local } = this.#context;
+    if (this.nextMs === Infinity || local.now() < this.nextMs) return;
+    this.nextMs = Infinity;
+    for (const outage of this.#outages.values()) {
+      if (outage.isReported) continue;
+      const { host, gapFromMs } = outage;
+      outage.isReported = gapFromMs <= local.now();
+      if (outage.isReported) this.#report(host, gapFromMs);
+      else this.nextMs = Math.min(this.nextMs, gapFromMs);
+    }
+  }
+
+  /**
+   * For a source that this master reaches for the first time, returns the time from which it has kept no messages for
+   * this broker. Infinity: it is a new source.
+   */
+  #assumeGapStart(broker: string): number {
+    // The link's subscriptions there have ended with the previous mastership.
+    if (isOtherProduct(broker)) return this.#startedMs;
+    const { holdMs } = this.#context.options;
+    // A new master does not know for how long a source has been away. It assumes a gap unless the source returns as
+    // promptly as links do after a fail-over. The source gets one margin for that, 15 s if `holdMs` is a minute. The
+    // factor is 2 because `update` subtracts one margin again.
+    return this.#earlierSenders.has(broker) ? this.#startedMs + 2 * marginShare * holdMs : Infinity;
+  }
+
+  /**
+   * Whether an open link that brings topic messages leads to the broker. A broker behind a neighbour is known only by its
+   * *general route* (`presenceIn`), which says that it can be reached. It announces that route over duplex links.
+   */
+  #isReached(broker: string, host: string): boolean {
+    const { links, linkOptions, demand } = this.#context;
+    const routedOver = demand.findRoute(presenceIn(host), broker)?.link;
+    for (const [name, { state, peer, filter }] of links) {
+      const { takes, fetchesTopics = takes } = linkOptions.get(name)!;
+      const brings = state === 'open' && filter.host === host && fetchesTopics;
+      if (brings && (peer === broker || name === routedOver)) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Logs the gap. Each topic subscriber in the host gets `gap:true` with its first message sent at `fromMs` or later.
+   */
+  #report(host: string, fromMs: number): void {
+    const { local, proposals } = this.#context;
+    // `proposals` repeats the call until the log accepts the entry.
+    proposals.add(() => local.writer.reportGap(host, fromMs));
+  }
+}
