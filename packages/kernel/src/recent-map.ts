@@ -1,5 +1,8 @@
-/** A map that keeps only the keys that were added last. Setting a key again does not make it newer. */
-export class RecentMap<Key, Value> extends Map<Key, Value> {
+/**
+ * A map that keeps only the keys that were added last. Setting a key again does not make it newer. Without a type of
+ * values it serves as a set, with `add` and `has`.
+ */
+export class RecentMap<Key, Value = true> extends Map<Key, Value> {
   /** These methods of `Map` would add a key without calling `set`. */
   declare readonly getOrInsert: never;
   declare readonly getOrInsertComputed: never;
@@ -18,6 +21,19 @@ export class RecentMap<Key, Value> extends Map<Key, Value> {
     this.#oldest ??= this.keys();
     super.delete(this.#oldest.next().value!);
     return this;
+  }
+
+  /** Like `set`, but also makes a known key the newest. */
+  setNewest(key: Key, value: Value): void {
+    this.delete(key);
+    this.set(key, value);
+  }
+
+  /** Returns whether the key is new. */
+  add(this: RecentMap<Key>, key: Key): boolean {
+    if (this.has(key)) return false;
+    this.set(key, true);
+    return true;
   }
 
   override delete(key: Key): boolean {

@@ -1,4 +1,5 @@
 import type { Access } from '@lockstep/core';
+import { RecentMap } from '@lockstep/kernel';
 
 import type { ConnectionAccess } from './connection-access.ts';
 import type { Grantee } from './permission-rules.ts';
@@ -42,8 +43,8 @@ export class RecentAccess {
    * The logins, grouped by the `host` that they have sent. Each group has its own limit, so that many users with one
    * value do not displace the logins with other values.
    */
-  readonly #logins = new Map<string | null, Map<string, ConnectionAccess>>();
-  readonly #monitors = new Map<string, Monitor>();
+  readonly #logins = new RecentMap<string | null, RecentMap<string, ConnectionAccess>>(sentHostsMax);
+  readonly #monitors = new RecentMap<string, Monitor>(monitorsMax);
 
   get logins(): readonly ConnectionAccess[] {
     return [...this.#logins.values()].flatMap((ofHost) => [...ofHost.values()]);
@@ -56,18 +57,12 @@ export class RecentAccess {
   noteLogin(access: ConnectionAccess): void {
     const { sentHost, link } = access.greeting;
     if ([sentHost, link, access.user].some((text) => text !== null && text.length > lengthMax)) return;
-    const ofHost = this.#logins.get(sentHost) ?? new Map<string, ConnectionAccess>();
-    setLatest(this.#logins, sentHost, ofHost, sentHostsMax);
-    setLatest(ofHost, `${access.user} ${link}`, access, loginsPerHostMax);
+    const ofHost = this.#logins.get(sentHost) ?? new RecentMap<string, ConnectionAccess>(loginsPerHostMax);
+    this.#logins.setNewest(sentHost, ofHost);
+    ofHost.setNewest(`${access.user} ${link}`, access);
   }
 
   noteMonitor(monitor: Monitor): void {
-    setLatest(this.#monitors, `${monitor.route} ${monitor.login?.user}`, monitor, monitorsMax);
+    this.#monitors.setNewest(`${monitor.route} ${monitor.login?.user}`, monitor);
   }
-}
-
-function setLatest<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, sizeMax: number): void {
-  map.delete(key);
-  map.set(key, value);
-  if (map.size > sizeMax) map.delete(map.keys().next().value!);
 }

@@ -102,7 +102,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   }
   for (const [broker, number] of sortByKey(links.numbers)) items.push({ kind: kind.number, broker, number });
   for (const interest of links.interests.all()) items.push({ kind: kind.interest, interest });
-  for (const topic of links.endedTopics) items.push({ kind: kind.ended, topic });
+  for (const topic of links.endedTopics.keys()) items.push({ kind: kind.ended, topic });
   if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
   if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
   for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });

@@ -1,34 +1,8 @@
 import { DestinationPattern } from '@lockstep/core';
+import { RecentMap } from '@lockstep/kernel';
 
 /** Ten times the usual number of messages in transfer. */
-const idsMax = 10_000;
-
-/** A set of at most `idsMax` ids, which forgets its oldest members. Each id can have a text, its `source`. */
-export class RecentIds {
-  readonly #ids = new Map<string, string>();
-
-  has(id: string): boolean {
-    return this.#ids.has(id);
-  }
-
-  /** undefined: the id is unknown. */
-  sourceOf(id: string): string | undefined {
-    return this.#ids.get(id);
-  }
-
-  /** `source`: where the id was seen. Adding a known id replaces its source, and does not make the id younger. */
-  add(id: string, source: string = ''): void {
-    this.#ids.set(id, source);
-    if (this.#ids.size <= idsMax) return;
-    const [earliest] = this.#ids.keys();
-    this.#ids.delete(earliest!);
-  }
-
-  /** Returns false if the id is unknown. */
-  delete(id: string): boolean {
-    return this.#ids.delete(id);
-  }
-}
+export const recentIdsMax = 10_000;
 
 /**
  * What a link to another product remembers while it is down. Each connection of the link has a new `Bridge`, and they
@@ -42,20 +16,20 @@ export class BridgeMemory {
    * The ids of the messages from an ActiveMQ's queues and durable subscriptions that this broker has stored. ActiveMQ
    * delivers a message again if its ACK was lost, and the bridge then only acknowledges it.
    */
-  readonly stored: RecentIds = new RecentIds();
+  readonly stored: RecentMap<string> = new RecentMap(recentIdsMax);
   /**
    * Messages that the remote broker has confirmed without the link learning of it: the link went down first, or had
    * already taken the message back. When the link hands such a message over again, the bridge confirms it without
    * sending it.
    */
-  readonly confirmed: RecentIds = new RecentIds();
+  readonly confirmed: RecentMap<string> = new RecentMap(recentIdsMax);
   /**
    * The session ids of the link's own connections. ActiveMQ reports their subscriptions like those of any client, and
    * the bridge must not count them as consumers there.
    */
-  readonly sessions: RecentIds = new RecentIds();
+  readonly sessions: RecentMap<string> = new RecentMap(recentIdsMax);
   /** The messages that an ActiveMQ has failed to convert (`QueueBrowser`). */
-  readonly unconvertible: RecentIds = new RecentIds();
+  readonly unconvertible: RecentMap<string> = new RecentMap(recentIdsMax);
   readonly durables: RemoteDurableSubscriptions = new RemoteDurableSubscriptions();
   readonly drained: DrainProgress = new DrainProgress();
   /**

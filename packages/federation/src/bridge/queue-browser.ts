@@ -1,4 +1,5 @@
-import type { RecentIds } from './bridge-memory.ts';
+import type { RecentMap } from '@lockstep/kernel';
+
 import type { BridgeAction, BridgedMessage, ConnectionFault, RemoteDelivery } from './bridge-types.ts';
 
 /** A request without an answer counts as failed after this time. */
@@ -22,7 +23,7 @@ interface Released<M> {
  * Invariant: the connection has one request at a time. So if ActiveMQ ends it, that message is unconvertible.
  */
 export class QueueBrowser<M extends BridgedMessage> {
-  readonly #unconvertible: RecentIds;
+  readonly #unconvertible: RecentMap<string>;
   readonly #nextConnection: () => number;
   /** The waiting messages by subscription. No list is empty. */
   readonly #lines = new Map<string, RemoteDelivery<M>[]>();
@@ -33,7 +34,7 @@ export class QueueBrowser<M extends BridgedMessage> {
   #pausedUntilMs = 0;
   #count = 0;
 
-  constructor(unconvertible: RecentIds, nextConnection: () => number) {
+  constructor(unconvertible: RecentMap<string>, nextConnection: () => number) {
     this.#unconvertible = unconvertible;
     this.#nextConnection = nextConnection;
   }

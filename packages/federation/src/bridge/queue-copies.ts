@@ -1,4 +1,6 @@
-import { RecentIds } from './bridge-memory.ts';
+import { RecentMap } from '@lockstep/kernel';
+
+import { recentIdsMax } from './bridge-memory.ts';
 import type { BridgedMessage, RemoteDelivery } from './bridge-types.ts';
 
 type Delivery = RemoteDelivery<BridgedMessage>;
@@ -18,19 +20,19 @@ export class QueueCopies {
   /** The queues of the first copies, by `copyKeyOf`. */
   readonly #unacknowledged = new Map<string, string>();
   /** Like `#unacknowledged`, for first copies whose ACK is sent. The next copy may already be on its way then. */
-  readonly #acknowledged = new RecentIds();
+  readonly #acknowledged = new RecentMap<string, string>(recentIdsMax);
   /** Queues of which a second copy was left unacknowledged. Their later messages are left too, to keep the order. */
   readonly #deferredQueues = new Set<string>();
   /** The keys of the first copies that those queues wait for. */
   readonly #awaited = new Set<string>();
-  readonly #tooLarge: RecentIds;
+  readonly #tooLarge: RecentMap<string>;
   /** A new subscription could take copies that this one has had to leave. */
   needsRenewal = false;
   /** Size of the largest message that was left. */
   deferredBytesMax = 0;
 
   /** `tooLarge`: the keys of messages that are never acknowledged. It outlives the subscription. */
-  constructor(tooLarge: RecentIds) {
+  constructor(tooLarge: RecentMap<string>) {
     this.#tooLarge = tooLarge;
   }
 
@@ -38,7 +40,7 @@ export class QueueCopies {
   defers(delivery: Delivery): boolean {
     const key = copyKeyOf(delivery);
     const queue = delivery.message.destination;
-    const first = this.#unacknowledged.get(key) ?? this.#acknowledged.sourceOf(key);
+    const first = this.#unacknowledged.get(key) ?? this.#acknowledged.get(key);
     if (first === undefined) this.#unacknowledged.set(key, queue);
     else if (first !== queue) {
       if (this.#unacknowledged.has(key)) this.#awaited.add(key);
@@ -56,7 +58,7 @@ export class QueueCopies {
   noteAcknowledged(delivery: Delivery): void {
     const key = copyKeyOf(delivery);
     this.#unacknowledged.delete(key);
-    this.#acknowledged.add(key, delivery.message.destination);
+    this.#acknowledged.set(key, delivery.message.destination);
     this.needsRenewal ||= this.#awaited.has(key);
   }
 

@@ -3,7 +3,7 @@ import { decodeText, fromActiveMqName, topicOfConsumerAdvisory } from '@lockstep
 
 import type { BrokerDemand } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
-import type { RecentIds, RemoteDurableSubscriptions } from './bridge-memory.ts';
+import type { RemoteDurableSubscriptions } from './bridge-memory.ts';
 
 /** `destinations`: names or patterns, as this broker writes them. `selector` null: it takes all messages. */
 interface RemoteConsumer {
@@ -46,7 +46,7 @@ const kinds = new Map<string, 'queue' | 'topic'>([
  */
 export class RemoteConsumers {
   /** The ids of this link's own connections. Their consumers fetch messages for this broker, and do not count. */
-  readonly #bridgeSessions: Pick<RecentIds, 'has'>;
+  readonly #bridgeSessions: Pick<ReadonlySet<string>, 'has'>;
   /** Begins the names of the link's own durable subscriptions, whose connections do not learn their ids. */
   readonly #ownPrefix: string;
   /**
@@ -58,7 +58,11 @@ export class RemoteConsumers {
   readonly #consumers = new Map<string, RemoteConsumer>();
   readonly #byDestination = new Map<string, Set<RemoteConsumer>>();
 
-  constructor(bridgeSessions: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions, ownPrefix: string) {
+  constructor(
+    bridgeSessions: Pick<ReadonlySet<string>, 'has'>,
+    durables: RemoteDurableSubscriptions,
+    ownPrefix: string,
+  ) {
     this.#ownPrefix = ownPrefix;
     this.#bridgeSessions = bridgeSessions;
     this.#durables = durables;

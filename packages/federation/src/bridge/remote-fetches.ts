@@ -1,10 +1,10 @@
 import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
-import { destinationName, homeBrokerOf, isTemporary } from '@lockstep/kernel';
+import { destinationName, homeBrokerOf, isTemporary, RecentMap } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import { LinkCredit } from '../protocol/link-credit.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
-import { RecentIds } from './bridge-memory.ts';
+import { recentIdsMax } from './bridge-memory.ts';
 import type {
   BridgeAction,
   BridgedMessage,
@@ -70,11 +70,13 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #drained: LinkFilter | null;
   readonly #topicNumbers: TopicNumbers;
   /** The transferred messages of ActiveMQ's topics, each with its `#sourceOf`. Subscriptions can overlap. */
-  readonly #topicTransfers = new RecentIds();
+  readonly #topicTransfers = new RecentMap<string, string>(recentIdsMax);
   /** The last failure of a reply address; null: there was none. */
   #replyFailure: { readonly cause: string; readonly atMs: number } | null = null;
   /** By destination: the messages with `isBodyUnknown`, and when the last one came. The latest one is last. */
-  readonly #unknownBodies = new Map<string, { readonly count: number; readonly atMs: number }>();
+  readonly #unknownBodies = new RecentMap<string, { readonly count: number; readonly atMs: number }>(
+    unknownBodyDestinationsMax,
+  );
   /** The names and patterns that `#ordinary` should have. */
   #ordinaryNames: ReadonlySet<string> = new Set();
   /** The topics of the last `keepTopics`, as one text; null: there was none. */
@@ -98,7 +100,7 @@ export class RemoteFetches<M extends BridgedMessage> {
       nextConnection,
       transfer: this.#transfer.bind(this),
       isDuplicate: (delivery: RemoteDelivery<M>): boolean => {
-        const source = this.#topicTransfers.sourceOf(idOf(delivery));
+        const source = this.#topicTransfers.get(idOf(delivery));
         return source !== undefined && source !== this.#sourceOf(delivery);
       },
     };
@@ -391,7 +393,7 @@ export class RemoteFetches<M extends BridgedMessage> {
         targets.length > 0 ? targets : [this.#options.broker],
       );
       this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
-      if (this.#options.product === 'activemq') this.#topicTransfers.add(idOf(delivery), this.#sourceOf(delivery));
+      if (this.#options.product === 'activemq') this.#topicTransfers.set(idOf(delivery), this.#sourceOf(delivery));
       return true;
     }
     const creditKey =
@@ -441,11 +443,8 @@ export class RemoteFetches<M extends BridgedMessage> {
   }
 
   #countUnknownBody(destination: string, nowMs: number): void {
-    const counts = this.#unknownBodies;
-    const count = (counts.get(destination)?.count ?? 0) + 1;
-    counts.delete(destination);
-    counts.set(destination, { count, atMs: nowMs });
-    if (counts.size > unknownBodyDestinationsMax) counts.delete(counts.keys().next().value!);
+    const count = (this.#unknownBodies.get(destination)?.count ?? 0) + 1;
+    this.#unknownBodies.setNewest(destination, { count, atMs: nowMs });
   }
 }
 

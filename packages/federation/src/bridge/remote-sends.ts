@@ -1,7 +1,7 @@
+import type { RecentMap } from '@lockstep/kernel';
 import { assert, isNamedQueue } from '@lockstep/kernel';
 
 import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from './bridge-types.ts';
-import type { RecentIds } from './bridge-memory.ts';
 import { messageSize } from './fetched-messages.ts';
 import { SendFailures } from './send-failures.ts';
 import type { SentMessages } from './sent-messages.ts';
@@ -54,7 +54,7 @@ export interface RemoteSendsOptions {
   /** The greatest number of messages that the link hands over without an outcome. */
   readonly window: number;
   /** The messages whose receipt came after they were reported as refused. They are not sent a second time. */
-  readonly confirmed: RecentIds;
+  readonly confirmed: RecentMap<string>;
   readonly store: Pick<LocalStore, 'countDropped'>;
   /** Returns a number that no connection has had. */
   readonly nextConnection: () => number;

@@ -1,8 +1,8 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
-import { toActiveMqName } from '@lockstep/kernel';
+import { RecentMap, toActiveMqName } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
-import { RecentIds } from './bridge-memory.ts';
+import { recentIdsMax } from './bridge-memory.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
 import type {
   BridgeAction,
@@ -146,7 +146,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   /** By queue: the extra prefetch for messages that are too large or unconvertible, and so never acknowledged. */
   readonly #leftCounts = new Map<string, number>();
   /** The messages whose first copy is too large and is never acknowledged. All `QueueCopies` share them. */
-  readonly #tooLargeCopies = new RecentIds();
+  readonly #tooLargeCopies = new RecentMap<string>(recentIdsMax);
   /**
    * By connection: an estimate of the memory that ActiveMQ still uses for subscriptions that were ended for a renewal.
    */

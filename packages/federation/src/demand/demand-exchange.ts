@@ -79,7 +79,7 @@ export class DemandExchange {
     const { local, demand } = this.#context;
     // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
     // of that from the previous master.
-    for (const topic of [...local.state.endedTopics].filter(isTopic)) {
+    for (const topic of [...local.state.endedTopics.keys()].filter(isTopic)) {
       if (local.demand.demandFor(topic) === null) demand.endDemand(topic);
     }
     demand.complete();

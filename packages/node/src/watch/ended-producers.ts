@@ -1,4 +1,5 @@
 import type { SessionEndpoint, TrafficTime } from '@lockstep/core';
+import { RecentMap } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 
 import type { LocalConnection } from '../admin/client-service.ts';
@@ -18,7 +19,7 @@ interface EndedProducer extends Pick<LocalConnection, 'session' | 'client' | 'us
  * or has left a full queue behind. Connections of one user from one machine count as one producer.
  */
 export class EndedProducers {
-  readonly #producers = new Map<string, EndedProducer>();
+  readonly #producers = new RecentMap<string, EndedProducer>(producersMax);
 
   add(session: SessionId, { client, user, host }: SessionEndpoint, sent: SessionTraffic, time: TrafficTime): void {
     const machine = client.replace(/:\d+$/, '');
@@ -31,9 +32,7 @@ export class EndedProducers {
       traffic: new SessionTraffic(),
     };
     producer.traffic.addReceived(sent, time);
-    this.#producers.delete(key);
-    this.#producers.set(key, producer);
-    if (this.#producers.size > producersMax) this.#producers.delete(this.#producers.keys().next().value!);
+    this.#producers.setNewest(key, producer);
   }
 
   /** Those that have sent to the destination, however long ago. */

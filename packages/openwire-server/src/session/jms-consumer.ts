@@ -58,7 +58,7 @@ export class JmsConsumer {
   #seenSequence = -Infinity;
   /** The last delivery that the client has found expired. It names that one as received, even ahead of its buffer. */
   #expiredSequence = -Infinity;
-  #groups: RecentMap<number, true> | null = null;
+  #groups: RecentMap<number> | null = null;
   /** The open XA branches that acknowledge its deliveries, and what waits for their end. */
   #retainers = 0;
   #onReleased: (() => void) | null = null;
@@ -194,7 +194,7 @@ export class JmsConsumer {
     const group = crc32(groupId);
     const isNew = !groups.has(group);
     if (groupSequence < 0) groups.delete(group);
-    else groups.set(group, true);
+    else groups.add(group);
     return isNew;
   }
 

@@ -55,7 +55,7 @@ export class JmsTemporaries implements TemporaryTranslation {
   #onListed: ((destination: JmsDestination, exists: boolean) => void) | null = null;
   #isListing = false;
   /** The latest destinations of which the client has been told; null: there were none so far. */
-  #announced: RecentMap<string, true> | null = null;
+  #announced: RecentMap<string> | null = null;
 
   constructor(context: JmsContext) {
     this.#context = context;
@@ -204,7 +204,7 @@ export class JmsTemporaries implements TemporaryTranslation {
     const destination = describe(name);
     // The client knows its own, and would replace its object by one that it cannot delete.
     if (this.#watching === null || destination === null || this.#own.has(name)) return;
-    if (exists) (this.#announced ??= new RecentMap(announcedMax)).set(name, true);
+    if (exists) (this.#announced ??= new RecentMap(announcedMax)).add(name);
     else this.#announced?.delete(name);
     sendDestinationAdvisory(this.#context, this.#watching, destination, exists);
   }

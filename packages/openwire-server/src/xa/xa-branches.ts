@@ -52,9 +52,9 @@ export class XaBranches {
   readonly #staleCopies: StaleCopies;
   readonly #prepared: PreparedBranches;
   /** The numbers of the deliveries of earlier connections that branches have acknowledged. */
-  readonly #earlierDeliveries = new RecentMap<number, true>(recentMax);
+  readonly #earlierDeliveries = new RecentMap<number>(recentMax);
   /** The branches whose PREPARE has failed. Some managers still roll them back. */
-  readonly #failed = new RecentMap<string, true>(recentMax);
+  readonly #failed = new RecentMap<string>(recentMax);
 
   constructor(
     context: JmsContext,
@@ -114,7 +114,7 @@ export class XaBranches {
    */
   failureOfUnheld({ lastMessageId: id, messageCount }: Structure<'MessageAck'>): JmsRefusal {
     if (id === null || messageCount > 1 || this.#earlierDeliveries.has(id.brokerSequence)) return takenBack;
-    this.#earlierDeliveries.set(id.brokerSequence, true);
+    this.#earlierDeliveries.add(id.brokerSequence);
     return replayed;
   }
 
@@ -214,7 +214,7 @@ export class XaBranches {
       return this.#repeatVote(command, xid, cause);
     if (completion === 'prepare' && isUndecided(this.#context.branches().statusOf(xid)))
       return this.#context.refuse(command, xidInUse);
-    this.#failed.set(xid, true);
+    this.#failed.add(xid);
     this.joined.rollBack(xid, () => {
       if (cause === takenBack) this.#staleCopies.endConnection(command, asXaRollback(cause));
       else this.#context.refuse(command, asXaRollback(cause));
@@ -237,7 +237,7 @@ export class XaBranches {
       if (status instanceof JmsRefusal) return client.answer(command, asXaFailure(status));
       if (wasPrepared(status)) return this.#vote(command, xaVotes.ok);
       if (this.#findOtherOwner(xid, status) !== undefined) return client.answer(command, ofOtherUser);
-      if (cause !== null) this.#failed.set(xid, true);
+      if (cause !== null) this.#failed.add(xid);
       this.joined.rollBack(xid, () => client.answer(command, cause === null ? unknownBranch : asXaRollback(cause)));
     });
   }

@@ -1,7 +1,7 @@
+import { RecentMap } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 
 import type { BrokerEffect } from '../../model/effects.ts';
-import { RecentSet } from '../../model/recent-set.ts';
 import type { Request } from '../../model/requests.ts';
 import { NamedTemporaries } from '../declarations/named-temporaries.ts';
 import type { EdgeParts } from '../edge-parts.ts';
@@ -39,7 +39,7 @@ export class EdgeSessions {
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
-  readonly #closed = new RecentSet<SessionId>(closedMax);
+  readonly #closed = new RecentMap<SessionId>(closedMax);
 
   constructor(parts: EdgeParts) {
     this.#parts = parts;

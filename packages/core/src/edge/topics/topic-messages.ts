@@ -1,4 +1,4 @@
-import { ByteReader, hostOf, isAdvisoryTopic, isTopic } from '@lockstep/kernel';
+import { ByteReader, hostOf, isAdvisoryTopic, isTopic, RecentMap } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { commandType, isTakeOver } from '../../model/commands/format.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
@@ -8,7 +8,6 @@ import { copyMessage } from '../../model/copy-bytes.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { Message } from '../../model/effects.ts';
 import { readMessage } from '../../model/read-message.ts';
-import { RecentSet } from '../../model/recent-set.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state/messages/duplicate-ids.ts';
 import type { Publication } from '../../protocol/messages.ts';
 import { readRunMessage, toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
@@ -30,7 +29,7 @@ export class TopicMessages {
   /** The highest received number, by the epoch of its sequence. */
   readonly #lastNumbers = new Map<number, number>();
   /** The positions of delivered messages that may arrive again as their duplicates: see `committedTopicIds`. */
-  readonly #delivered = new RecentSet<number>(committedTopicIdsMax);
+  readonly #delivered = new RecentMap<number>(committedTopicIdsMax);
 
   constructor(context: EdgeContext, topics: TopicFanOut, sequence: ProposalSequence, branches: OwnBranches) {
     this.#branches = branches;

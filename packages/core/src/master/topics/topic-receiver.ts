@@ -1,4 +1,4 @@
-import { hostOf, isScheduleCommandTopic, isTopic } from '@lockstep/kernel';
+import { hostOf, isScheduleCommandTopic, isTopic, RecentMap } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writePublished } from '../../model/commands/topics.ts';
 import { encodeEmptyRoute } from '../../model/destinations/topic-route.ts';
@@ -9,7 +9,6 @@ import type { StoredDuplicateId } from '../../state/messages/duplicate-ids.ts';
 import type { NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
 import type { AttachedNode } from '../nodes/attached-node.ts';
 import { ScheduleRemoval } from '../schedules/schedule-removal.ts';
-import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import { countIfUnreachable } from '../links/topics/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
@@ -49,7 +48,7 @@ export class TopicReceiver {
    */
   readonly #idsInFlight = new Map<string, number>();
   /** The log positions of transactions' topic messages that this master has published: see `#replaceOriginal`. */
-  readonly #published = new RecentSet<number>(committedTopicIdsMax);
+  readonly #published = new RecentMap<number>(committedTopicIdsMax);
   /**
    * The running removal for each message that a client has sent to the topic for schedule commands; null: the message
    * deletes no schedules.

@@ -6,6 +6,7 @@ import {
   hostOf,
   inHostOf,
   isTemporary,
+  RecentMap,
   temporaryDestinationDemand,
 } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
@@ -154,7 +155,7 @@ export class ReplicatedLinkState {
    * The topics whose last durable subscription was deleted, in the order of these deletions. A new master announces
    * these ends again, for brokers that were away.
    */
-  readonly endedTopics: Set<string> = new Set();
+  readonly endedTopics: RecentMap<string> = new RecentMap(endedMax);
   /** The links that operators have paused. The set is replaced and never changed, so a reader can notice a change. */
   paused: ReadonlySet<string> = new Set();
   /** The links' durable subscriptions at other products, by name, the oldest first. */
@@ -169,14 +170,14 @@ export class ReplicatedLinkState {
   sentHistory: TransferHistory = new TransferHistory();
   receivedHistory: TransferHistory = new TransferHistory();
   /** By queue and group, the latest last. A new master reads them (`AwaitedLinks`). */
-  owningLinks: Map<string, OwningLink> = new Map();
+  owningLinks: Map<string, OwningLink> = new RecentMap(owningLinksMax);
   /**
    * New notes in `owningLinks` are part of the replicated state, from the entry `keepOwners` on. Nodes can differ in
    * the earlier notes, which no snapshot has. These are the oldest, so they never displace a kept one.
    */
   keepsOwners = false;
   /** The brokers that have missed topic messages and can't be told yet, by `keyInHost`, the latest last. */
-  readonly untoldGaps: Map<string, UntoldGap> = new Map();
+  readonly untoldGaps: Map<string, UntoldGap> = new RecentMap(gapBrokersMax);
   /** Not part of the replicated state; null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
   /**
@@ -251,7 +252,6 @@ export class ReplicatedLinkState {
     const key = `${group - closesGroup} ${queue}`;
     this.owningLinks.delete(key);
     if (closesGroup === 0) this.owningLinks.set(key, { queue, group, link, isKept: this.keepsOwners });
-    if (this.owningLinks.size > owningLinksMax) this.owningLinks.delete(this.owningLinks.keys().next().value!);
   }
 
   forgetOwners(links: readonly string[]): void {
@@ -263,7 +263,6 @@ export class ReplicatedLinkState {
     const key = keyInHost(gap.broker, gap.host);
     if (isUntold) this.untoldGaps.set(key, gap);
     else this.untoldGaps.delete(key);
-    if (this.untoldGaps.size > gapBrokersMax) this.untoldGaps.delete(this.untoldGaps.keys().next().value!);
   }
 
   /** True if other brokers have demand for the destination. */
@@ -407,11 +406,7 @@ export class ReplicatedLinkState {
   noteEndedTopic(topic: string): void {
     // The broker has never had a link, so no other broker knows the subscription.
     if (this.self.incarnation === 0) return;
-    this.endedTopics.delete(topic);
-    this.endedTopics.add(topic);
-    if (this.endedTopics.size <= endedMax) return;
-    const [earliest] = this.endedTopics;
-    this.endedTopics.delete(earliest!);
+    this.endedTopics.setNewest(topic, true);
   }
 
   /** Counts the messages that are bound to links, by queue. Call it only on an operator's request. */

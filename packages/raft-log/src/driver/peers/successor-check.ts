@@ -1,3 +1,4 @@
+import { RecentMap } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import type { PeerHello } from './peer-hello.ts';
@@ -34,7 +35,7 @@ export class SuccessorCheck {
   /** Null while the connection is open. */
   #lostAtMs: number | null = null;
   /** Each process's first call, by run. `atMs` is -Infinity if the process cannot be the successor. */
-  readonly #firstCalls = new Map<string, { atMs: number; readonly wasBlank: boolean }>();
+  readonly #firstCalls = new RecentMap<string, { atMs: number; readonly wasBlank: boolean }>(callersMax);
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -65,8 +66,6 @@ export class SuccessorCheck {
     const hasSameDisk = incarnation === this.#connected?.incarnation && logEnd >= this.#logEndMin;
     const wasBlank = state === 'blank';
     this.#firstCalls.set(run, { atMs: wasBlank || hasSameDisk ? this.#clock.monotonicMs() : -Infinity, wasBlank });
-    const [oldest] = this.#firstCalls.keys();
-    if (this.#firstCalls.size > callersMax) this.#firstCalls.delete(oldest!);
   }
 
   /** The earlier process itself counts too, because its address can change while it runs. */

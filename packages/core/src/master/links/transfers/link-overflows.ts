@@ -1,3 +1,5 @@
+import { RecentMap } from '@lockstep/kernel';
+
 /**
  * A queue that has missed topic messages from links because it was full. `broker` is the neighbour that sent the last
  * of these messages.
@@ -16,7 +18,7 @@ const queuesMax = 100;
 export class LinkOverflows {
   readonly #now: () => number;
   /** By queue. The queue that has missed a message most recently comes last. */
-  readonly #all = new Map<string, LinkOverflow & { readonly lastMs: number }>();
+  readonly #all = new RecentMap<string, LinkOverflow & { readonly lastMs: number }>(queuesMax);
 
   constructor(now: () => number) {
     this.#now = now;
@@ -27,9 +29,7 @@ export class LinkOverflows {
     const lastMs = this.#now();
     const known = this.#all.get(queue);
     const earlier = known !== undefined && lastMs - known.lastMs < reportedMs ? known.messages : 0;
-    this.#all.delete(queue);
-    this.#all.set(queue, { queue, broker, messages: earlier + 1, lastMs });
-    if (this.#all.size > queuesMax) this.#all.delete(this.#all.keys().next().value!);
+    this.#all.setNewest(queue, { queue, broker, messages: earlier + 1, lastMs });
   }
 
   list(): readonly LinkOverflow[] {

@@ -1,4 +1,4 @@
-import { isNamedQueue, isTopic } from '@lockstep/kernel';
+import { isNamedQueue, isTopic, RecentMap } from '@lockstep/kernel';
 
 import { withoutOldExpiry } from '../../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../../links/forwarded-message.ts';
@@ -7,7 +7,6 @@ import { commandType, commandVersion } from '../../../model/commands/format.ts';
 import { writeList, writeText } from '../../../model/commands/link-heads.ts';
 import { receiveMessageCommand } from '../../../model/commands/links.ts';
 import { encodeNotedRoute } from '../../../model/destinations/topic-route.ts';
-import { RecentSet } from '../../../model/recent-set.ts';
 import { toTopicDelivery } from '../../../protocol/to-topic-delivery.ts';
 import { originOf } from '../../../state/queues/dead-letter-origins.ts';
 import type { PricedMessage } from '../../limits/net-cost.ts';
@@ -47,7 +46,7 @@ export class TransferWriter {
   readonly #admission: TransferAdmission;
   readonly #overflows: LinkOverflows;
   /** The topic messages that were refused for their size, by topic, origin and number. */
-  readonly #overtaken = new RecentSet<string>(overtakenMax);
+  readonly #overtaken = new RecentMap<string>(overtakenMax);
   readonly #unstored: UnstoredMessages;
 
   constructor(
