@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 const consumer = 'core/src/master/dispatch/consumer.ts';
+const linkForwarder = 'federation/src/topics/link-forwarder.ts';
 
 /** The trial is imported when it runs, after the edits apply. */
 const trial: NonNullable<Mutant['trial']> = {
@@ -35,11 +36,12 @@ export const neighbourMutants: readonly Mutant[] = [
   {
     name: 'replies wait while their forward queue has a backlog',
     edits: [
+      { file: linkForwarder, from: 'import { assert }', to: 'import { assert, isNamedTopic }' },
       {
-        file: 'federation/src/topics/forward-reader.ts',
-        from: '#judge(link: AnyLink, queue: ForwardQueue, message: WaitingForward): Verdict {',
-        to: `#judge(link, queue, message) {
-          const hasBacklog = this.#cursors.get(queue.name).get(link).origins !== null;
+        file: linkForwarder,
+        from: '#judge(queue: ForwardQueue, message: WaitingForward): Verdict {',
+        to: `#judge(queue, message) {
+          const hasBacklog = this.#cursors.get(queue.name).rotation !== null;
           if (hasBacklog && !isNamedTopic(message.destination)) return 'wait';`,
       },
     ],

@@ -154,7 +154,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     { ...outages, shape: 'ring' },
     {
       file: 'federation/src/topics/forward-cursor.ts',
-      from: 'this.from = Math.min(this.from, first.position);',
+      from: 'this.#from = Math.min(this.#from, first.position);',
       to: ';',
     },
   ),

@@ -28,22 +28,22 @@ import { absentLinks, findFurtherLinks, isIncomingLink, linkRefusals, remoteCapa
 import type { LinkDetails, LinkInput } from './protocol/link-types.ts';
 import { forwardQueueIn } from './routing/replaced-brokers.ts';
 import type { EndedSubscriptions } from './routing/replaced-brokers.ts';
-import { ForwardReader, retryMs } from './topics/forward-reader.ts';
 import { GapReporter } from './topics/gap-reporter.ts';
 import { SourceOutages } from './topics/source-outages.ts';
+import { retryMs, TopicForwarding } from './topics/topic-forwarding.ts';
 import { UnstoredRouter } from './topics/unstored-router.ts';
 
 /**
  * All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. This class
  * decides the order of the work, and its parts do it:
  *
- *   `LinkRunner`      steps each link, and performs its actions
- *   `DemandExchange`  carries demand and credit between the links and this broker
- *   `ForwardReader`   binds stored topic messages to links
- *   `UnstoredRouter`  routes the messages that are not stored
- *   `LinkReleases`    deletes what the log keeps about a link that is gone
- *   `SourceOutages`   tells subscribers of the messages that they have missed in a long outage
- *   `GapReporter`     tells other brokers of the messages that they have missed
+ *   `LinkRunner`       steps each link, and performs its actions
+ *   `DemandExchange`   carries demand and credit between the links and this broker
+ *   `TopicForwarding`  binds stored topic messages to links
+ *   `UnstoredRouter`   routes the messages that are not stored
+ *   `LinkReleases`     deletes what the log keeps about a link that is gone
+ *   `SourceOutages`    tells subscribers of the messages that they have missed in a long outage
+ *   `GapReporter`      tells other brokers of the messages that they have missed
  *
  * For example, a message waits in /queue/jobs here, and a worker subscribes to that queue at the broker in Lyon:
  *
@@ -65,7 +65,7 @@ export class MasterLinks {
   readonly #context: LinkContext;
   readonly #runner: LinkRunner;
   readonly #exchange: DemandExchange;
-  readonly #forwards: ForwardReader;
+  readonly #topics: TopicForwarding;
   readonly #releases: LinkReleases;
   readonly #outages: SourceOutages;
   readonly #gaps: GapReporter;
@@ -94,8 +94,8 @@ export class MasterLinks {
     this.#outages = new SourceOutages(context);
     this.#gaps = new GapReporter(context, connections);
     this.#runner = new LinkRunner(context, connections, unstored, this.#outages, this.#gaps);
-    this.#forwards = new ForwardReader(context);
-    this.#exchange = new DemandExchange(context, this.#forwards, this.#outages, this.#gaps);
+    this.#topics = new TopicForwarding(context);
+    this.#exchange = new DemandExchange(context, this.#topics, this.#outages, this.#gaps);
     this.#releases = new LinkReleases(context, this.#exchange);
     this.#exchange.start();
     local.connect(context.remoteDemand, (message) => unstored.send(message));
@@ -115,6 +115,7 @@ export class MasterLinks {
   remove(name: string, reason: string): void {
     const link = this.#context.linkOptions.get(name);
     if (link === undefined) return;
+    this.#topics.handleLinkRemoved(this.#context.links.get(name)!);
     this.#runner.remove(name, reason);
     this.#releases.handleLinkRemoved();
     this.#exchange.updateStaticQueues(link);
@@ -174,16 +175,16 @@ export class MasterLinks {
 
   /**
    * Binds stored topic messages to each link, and then lets the non-stored ones go that precede the first stored one
-   * that still waits. `read` does the binding, and returns that message's log position.
+   * that still waits.
    */
   #forwardTopics(): void {
     const { local, links, outboxes } = this.#context;
-    this.#forwards.beginTurn();
+    this.#topics.beginTurn();
     for (const [name, link] of links) {
       const outbox = outboxes.get(name)!;
       // A non-stored message has a fixed place in the order of the log, for all brokers. While such messages wait, the
       // stored messages must therefore keep that order too.
-      const firstWaitingPosition = this.#forwards.read(link, outbox.hasUnstored);
+      const firstWaitingPosition = this.#topics.forward(link, outbox.hasUnstored);
       // Stored messages that are being bound are not in the outbox yet, and the non-stored ones must not overtake them.
       if (local.forwards.isBinding(name)) continue;
       outbox.releaseUnstored(firstWaitingPosition);
@@ -203,7 +204,7 @@ export class MasterLinks {
     if (this.#exchange.isFlushDue || demand.hasMoreChanges || !interests.hasCopiedAll) return 0;
     // The log has not accepted some proposals, so they are tried again after a pause.
     if (!proposals.isEmpty) return retryMs;
-    let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
+    let nextMs = Math.min(interests.nextMs, this.#topics.nextMs, this.#releases.nextCheckMs, this.#outages.nextMs);
     nextMs = Math.min(nextMs, this.#gaps.nextMs);
     for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - local.now());
@@ -247,7 +248,7 @@ export class MasterLinks {
 
   /** The messages that are too large to reach a broker. */
   get oversized(): readonly OversizedMessages[] {
-    return [...this.#forwards.oversized.list(), ...this.#context.local.binder.listOversized()];
+    return [...this.#topics.oversized.list(), ...this.#context.local.binder.listOversized()];
   }
 
   /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */
@@ -322,13 +323,13 @@ export class MasterLinks {
     if (!demand.isReached(host, broker)) return 0;
     const queue = forwardQueueIn(host, broker);
     // The links have passed over the kept messages, and must look again at those of all topics (null).
-    this.#forwards.reconsider(queue, null);
+    this.#topics.reconsider(queue, null);
     return replaced.handOver(queue);
   }
 
   /** Deletes the topic messages that are too large for the broker, and returns their number; null: try again later. */
   discardOversized(broker: string, host: string): number | null {
-    return this.#forwards.oversized.discard(forwardQueueIn(host, broker));
+    return this.#topics.oversized.discard(forwardQueueIn(host, broker));
   }
 
   /** Ends the interests in a virtual host that has no links any more. Repeat the call until no interest is left. */

@@ -5,9 +5,9 @@ import type { BrokerLink } from '../broker-links.ts';
 import type { LinkContext } from '../link-context.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import { noteAnnouncedLinks } from '../routing/announced-links.ts';
-import type { ForwardReader } from '../topics/forward-reader.ts';
 import type { GapReporter } from '../topics/gap-reporter.ts';
 import type { SourceOutages } from '../topics/source-outages.ts';
+import type { TopicForwarding } from '../topics/topic-forwarding.ts';
 import { completesDemand, isCollecting, isPresence } from './demand-route.ts';
 import type { DemandAnnouncement } from './demand-route.ts';
 import { isQueueDemand } from './network-demand.ts';
@@ -49,13 +49,13 @@ export class DemandExchange {
    */
   isFlushDue = false;
   readonly #context: LinkContext;
-  readonly #forwards: ForwardReader;
+  readonly #topics: TopicForwarding;
   readonly #outages: SourceOutages;
   readonly #gaps: GapReporter;
 
-  constructor(context: LinkContext, forwards: ForwardReader, outages: SourceOutages, gaps: GapReporter) {
+  constructor(context: LinkContext, topics: TopicForwarding, outages: SourceOutages, gaps: GapReporter) {
     this.#context = context;
-    this.#forwards = forwards;
+    this.#topics = topics;
     this.#outages = outages;
     this.#gaps = gaps;
   }
@@ -179,7 +179,7 @@ export class DemandExchange {
     if (local.checksInvariants) for (const change of demanded) demand.checkRoute(change);
 
     // Topic messages that a link has passed over in a forward queue may have a route over that link now.
-    this.#forwards.handleDemandChanges(demanded);
+    this.#topics.handleDemandChanges(demanded);
     // The interests of a broker that has returned without its data are kept unchanged for a while. `released` has those
     // for which that has just ended.
     const released = replaced.update(demanded, local.now());

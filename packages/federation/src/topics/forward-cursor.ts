@@ -1,27 +1,29 @@
 import type { WaitingForward } from '@lockstep/core';
 
-import type { OriginTurns } from './origin-turns.ts';
+import { OriginTurns } from './origin-turns.ts';
+import type { QueueReading } from './origin-turns.ts';
 
-/**
- * A message as the cursor records it. The topics that feed one full queue of the receiver are held together, as a
- * *shared lane*. `destination` then names that lane, which the cursor treats as one topic, however many it has.
- */
-export interface SkippedForward extends WaitingForward {
-  readonly isOfSharedLane?: true;
-}
-
-/**
- * The skipped messages of one topic and one *path*, the brokers that they have passed. They all take the same route, so
- * the first one decides for all.
- */
-interface Skipped {
-  first: SkippedForward;
-  /** No skipped message of this topic and path lies beyond it. Once the queue begins later, all of them are gone. */
-  lastPosition: number;
-}
-
+/** A queue has a backlog when its cursor has not reached the end for this long. */
+const backlogAfterMs = 1000;
+/** Topics that the rotation may remember beyond twice the queue's messages. */
+const staleTopicsMax = 1000;
 /** From this many skipped topics on, the cursor searches for those whose messages are gone, and forgets them. */
 const prunedFrom = 64;
+
+/**
+ * The skipped messages of one topic that have passed the same brokers. They all take the same route, so the first one
+ * decides for all.
+ */
+interface Skipped {
+  first: WaitingForward;
+  /**
+   * The topics that feed one full queue of the receiver wait together, as a *shared lane*. This is the name of the lane
+   * for which these messages wait, and which the cursor treats as one topic. Null: their topic waits alone.
+   */
+  sharedLane: string | null;
+  /** None of these messages lies beyond it. Once the queue begins later, all of them are gone. */
+  lastPosition: number;
+}
 
 /**
  * A link's place in a *forward queue*, where the messages of all topics wait for one other broker. The link skips a
@@ -32,134 +34,185 @@ const prunedFrom = 64;
  * topic may send one message again, the cursor moves back to 2. The topic is held again at 3, so the cursor jumps to
  * 10.
  *
- * Invariant: each message before `from` that still waits for this link belongs to an entry of `#skipped`, unless it is
- * too large. So no message overtakes an earlier one of its topic and path.
+ * In each *turn* of the event loop, the link calls `beginTurn`. It then sends or `skip`s the `message`, and calls
+ * `advance`, as often as it can. It ends with `endTurn`.
+ *
+ * Invariant: each message before `#from` that still waits for this link belongs to an entry of `#skipped`, unless it is
+ * too large. So no message overtakes an earlier one of its topic that has passed the same brokers.
  */
 export class ForwardCursor {
-  /** The first position that the link has not examined. */
-  from = 0;
   /**
    * The broker has returned without its data, and the messages up to this log position are kept in case that data comes
    * back (`ReplacedBrokers`); 0: none are.
    */
   readonly keptThrough: number;
-  /** Since when messages have waited at the cursor without a break; null: none do. */
-  behindSinceMs: number | null = null;
-  /**
-   * Lets the brokers that have published a backlog take turns. Null: the link keeps up with the queue, so no message
-   * overtakes the one at the cursor.
-   */
-  origins: OriginTurns | null = null;
-  /** By topic, then `#groupOf`. No inner map is empty. */
+  readonly #queue: QueueReading;
+  /** The first position that the link has not examined. */
+  #from = 0;
+  #message: WaitingForward | null = null;
+
+  /** By the topic or the shared lane, then by `#routeKeyOf`. No inner map is empty. */
   readonly #skipped = new Map<string, Map<string, Skipped>>();
-  /** The skipped topics that the next `review` examines again. */
+  /** The keys of `#skipped` that the next `beginTurn` examines again. */
   #changed = new Set<string>();
   #isAllChanged = false;
   /** The number of skipped topics at which `#prune` runs next. */
   #pruneAt = prunedFrom;
   /**
-   * The topics and paths for which the cursor has moved back. `#frontier` is where it stood before. Up to `#frontier`,
-   * only the messages of these topics and paths remain to be examined.
+   * The former entries of `#skipped` for which the cursor has moved back, by both of their keys. `#frontier` is where
+   * it stood before. Up to `#frontier`, only their messages remain to be examined.
    */
   readonly #reopened = new Set<string>();
   #frontier = 0;
 
-  constructor(keptThrough: number) {
+  /** Since when messages have waited at the cursor without a break; null: none do. */
+  #behindSinceMs: number | null = null;
+  #rotation: OriginTurns | null = null;
+
+  constructor(keptThrough: number, queue: QueueReading) {
     this.keptThrough = keptThrough;
+    this.#queue = queue;
   }
 
-  /** The reason for skipping that topic may have ended; null: for all topics. */
-  noteChange(topic: string | null): void {
-    if (topic === null) this.#isAllChanged = true;
-    else if (this.#skipped.has(topic)) this.#changed.add(topic);
+  /** The next message to examine, as of the last `beginTurn` or `advance`; null: there is none. */
+  get message(): WaitingForward | null {
+    return this.#message;
   }
 
   /**
-   * Moves back to the first message that the link no longer has to pass over. `firstPosition`: that of the queue's
-   * first message. `isSkipped` is asked for the first message of each changed topic and path. It may call `noteChange`,
-   * which then counts for the next review.
+   * Lets the brokers that have published a backlog take turns. Null: the link keeps up with the queue, so no message
+   * overtakes the one at the cursor.
    */
-  review(firstPosition: number, isSkipped: (message: SkippedForward) => boolean): void {
+  get rotation(): OriginTurns | null {
+    return this.#rotation;
+  }
+
+  /** The reason for skipping that topic or shared lane may have ended; null: for all of them. */
+  noteChange(topicOrLane: string | null): void {
+    if (topicOrLane === null) this.#isAllChanged = true;
+    else if (this.#skipped.has(topicOrLane)) this.#changed.add(topicOrLane);
+  }
+
+  /**
+   * Moves back to the first skipped message that may go now. `firstPosition`: that of the queue's first message.
+   * `staysSkipped` is asked for the first message of each changed entry. It may call `noteChange`, which then counts
+   * for the next turn.
+   */
+  beginTurn(
+    firstPosition: number,
+    staysSkipped: (message: WaitingForward, sharedLane: string | null) => boolean,
+  ): void {
     if (this.#skipped.size >= this.#pruneAt) this.#prune(firstPosition);
-    if (this.from >= this.#frontier) this.#reopened.clear();
-    if (!this.#isAllChanged && this.#changed.size === 0) return;
-    const topics = this.#isAllChanged ? this.#skipped.keys() : this.#changed;
-    this.#changed = new Set();
-    this.#isAllChanged = false;
-    for (const topic of topics)
-      for (const { first, lastPosition } of this.#skipped.get(topic)?.values() ?? []) {
-        const isGone = lastPosition < firstPosition;
-        if (!isGone && isSkipped(first)) continue;
-        this.#forget(first);
-        if (!isGone) this.#reopen(first);
+    if (this.#from >= this.#frontier) this.#reopened.clear();
+    for (const topicOrLane of this.#takeChanged())
+      for (const skipped of this.#skipped.get(topicOrLane)?.values() ?? []) {
+        const isGone = skipped.lastPosition < firstPosition;
+        if (!isGone && staysSkipped(skipped.first, skipped.sharedLane)) continue;
+        this.#forget(topicOrLane, skipped);
+        if (!isGone) this.#reopen(topicOrLane, skipped);
       }
+    this.#message = this.#queue.next(this.#from);
   }
 
-  /**
-   * A message has returned to the queue, or may be tried again. `inLane`: its record if a shared lane holds it. Unless
-   * its topic is skipped, the cursor moves back to it. `#frontier` moves back too, so that `skip` cannot jump over it.
-   */
-  returnTo(message: WaitingForward, inLane: SkippedForward | null): void {
-    this.origins?.noteReturn(message);
-    if (this.joinsSkipped(inLane ?? message)) return;
-    this.from = Math.min(this.from, message.position);
-    this.#frontier = Math.min(this.#frontier, message.position);
+  /** Moves on from `message`, which the link has dealt with. */
+  advance(): void {
+    this.#from = Math.max(this.#from, this.#message!.position + 1);
+    this.#message = this.#queue.next(this.#from);
   }
 
-  /** Passes over the message if the link passes over others of its topic and path, so that none overtakes another. */
-  joinsSkipped(message: SkippedForward): boolean {
+  /** Skips the message if others of its topic or lane are skipped that take the same route. Returns whether it has. */
+  joinSkipped(message: WaitingForward, sharedLane: string | null): boolean {
     if (this.#skipped.size === 0) return false;
-    const skipped = this.#skipped.get(message.destination)?.get(this.#groupOf(message));
+    const skipped = this.#skipped.get(sharedLane ?? message.destination)?.get(this.#routeKeyOf(message));
     if (skipped === undefined) return false;
-    if (message.position < skipped.first.position) skipped.first = message;
+    if (message.position < skipped.first.position) {
+      skipped.first = message;
+      skipped.sharedLane = sharedLane;
+    }
     skipped.lastPosition = Math.max(skipped.lastPosition, message.position);
     return true;
   }
 
-  /** Passes over the message, and all later ones of its topic and path. */
-  skip(message: SkippedForward): void {
-    const { destination, position } = message;
-    const group = this.#groupOf(message);
+  /** Skips the message, and all later ones of its topic or lane that take the same route. */
+  skip(message: WaitingForward, sharedLane: string | null): void {
+    if (this.joinSkipped(message, sharedLane)) return;
+    const topicOrLane = sharedLane ?? message.destination;
+    const routeKey = this.#routeKeyOf(message);
     // If the cursor has moved back for this topic, more of its messages may lie before `#frontier`. When no other
     // reopened topic is left, the cursor jumps forward to there.
-    const wasReopened = this.#reopened.delete(`${group} ${destination}`);
-    const skipped = { first: message, lastPosition: wasReopened ? Math.max(position, this.#frontier) : position };
-    this.#skipped.set(destination, (this.#skipped.get(destination) ?? new Map<string, Skipped>()).set(group, skipped));
-    if (wasReopened && this.#reopened.size === 0) this.from = Math.max(this.from, this.#frontier);
+    const wasReopened = this.#reopened.delete(`${routeKey} ${topicOrLane}`);
+    const lastPosition = wasReopened ? Math.max(message.position, this.#frontier) : message.position;
+    const byRoute = this.#skipped.getOrInsertComputed(topicOrLane, () => new Map());
+    byRoute.set(routeKey, { first: message, sharedLane, lastPosition });
+    if (wasReopened && this.#reopened.size === 0) this.#from = Math.max(this.#from, this.#frontier);
   }
 
   /**
-   * For tests: the first message of each topic and path that the link passes over, and that `review` will not ask for.
+   * Keeps a `rotation` for as long as the queue, which has so many messages, has a backlog. Returns true if the rotation
+   * needs another turn to read the whole queue.
    */
-  *unchanged(firstPosition: number): Iterable<SkippedForward> {
-    for (const [topic, groups] of this.#skipped)
-      for (const { first, lastPosition } of groups.values())
-        if (lastPosition >= firstPosition && !this.#changed.has(topic)) yield first;
+  endTurn(messages: number, nowMs: number): boolean {
+    this.#behindSinceMs = this.#message === null ? null : (this.#behindSinceMs ?? nowMs);
+    if (this.#behindSinceMs === null || nowMs < this.#behindSinceMs + backlogAfterMs) {
+      this.#rotation = null;
+      return false;
+    }
+    // A rotation never forgets a topic, so it is replaced when most of its topics have no messages left.
+    if (this.#rotation === null || this.#rotation.topicCount > 2 * messages + staleTopicsMax)
+      this.#rotation = new OriginTurns(this.#queue);
+    return !this.#rotation.endTurn();
   }
 
   /**
-   * Tells the messages of a topic apart that may take different routes: by their path, and by whether they are kept
-   * (`keptThrough`).
+   * A message has returned to the queue, or may be tried again. Unless its topic or the shared lane that holds it is
+   * skipped, the cursor moves back to it. `#frontier` moves back too, so that `skip` cannot jump over it.
    */
-  #groupOf({ path, position }: WaitingForward): string {
+  returnTo(message: WaitingForward, sharedLane: string | null): void {
+    this.#rotation?.noteReturn(message);
+    if (this.joinSkipped(message, sharedLane)) return;
+    this.#from = Math.min(this.#from, message.position);
+    this.#frontier = Math.min(this.#frontier, message.position);
+  }
+
+  /** For checks: the skipped messages that are still in the queue, and about which `beginTurn` will not ask. */
+  *listUnchanged(firstPosition: number): Iterable<Readonly<Skipped>> {
+    for (const [topicOrLane, byRoute] of this.#skipped)
+      for (const skipped of byRoute.values())
+        if (skipped.lastPosition >= firstPosition && !this.#changed.has(topicOrLane)) yield skipped;
+  }
+
+  /**
+   * Tells the messages of a topic apart that may take different routes: by the brokers that they have passed, and by
+   * whether they are kept (`keptThrough`).
+   */
+  #routeKeyOf({ path, position }: WaitingForward): string {
     return position > this.keptThrough ? path.join() : `kept ${path.join()}`;
   }
 
-  #reopen(first: WaitingForward): void {
-    this.#frontier = Math.max(this.#frontier, this.from);
-    this.#reopened.add(`${this.#groupOf(first)} ${first.destination}`);
-    this.from = Math.min(this.from, first.position);
+  #takeChanged(): Iterable<string> {
+    if (!this.#isAllChanged && this.#changed.size === 0) return [];
+    const changed = this.#isAllChanged ? this.#skipped.keys() : this.#changed;
+    this.#changed = new Set();
+    this.#isAllChanged = false;
+    return changed;
+  }
+
+  #reopen(topicOrLane: string, { first }: Skipped): void {
+    this.#frontier = Math.max(this.#frontier, this.#from);
+    this.#reopened.add(`${this.#routeKeyOf(first)} ${topicOrLane}`);
+    this.#from = Math.min(this.#from, first.position);
   }
 
   #prune(firstPosition: number): void {
-    for (const groups of this.#skipped.values())
-      for (const { first, lastPosition } of groups.values()) if (lastPosition < firstPosition) this.#forget(first);
+    for (const [topicOrLane, byRoute] of this.#skipped)
+      for (const skipped of byRoute.values())
+        if (skipped.lastPosition < firstPosition) this.#forget(topicOrLane, skipped);
     this.#pruneAt = Math.max(prunedFrom, 2 * this.#skipped.size);
   }
 
-  #forget(first: WaitingForward): void {
-    const groups = this.#skipped.get(first.destination)!;
-    groups.delete(this.#groupOf(first));
-    if (groups.size === 0) this.#skipped.delete(first.destination);
+  #forget(topicOrLane: string, { first }: Skipped): void {
+    const byRoute = this.#skipped.get(topicOrLane)!;
+    byRoute.delete(this.#routeKeyOf(first));
+    if (byRoute.size === 0) this.#skipped.delete(topicOrLane);
   }
 }

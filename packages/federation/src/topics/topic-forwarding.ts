@@ -1,0 +1,154 @@
+import { hasWildcard } from '@lockstep/core';
+import type { ForwardedMessage, ForwardQueue, MasterForwards } from '@lockstep/core';
+import { hostOf, isNamedTopic } from '@lockstep/kernel';
+
+import { isPresence } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { DemandChange } from '../demand/network-demand.ts';
+import type { LinkContext } from '../link-context.ts';
+import type { Link } from '../protocol/link.ts';
+import { forwardQueueIn } from '../routing/replaced-brokers.ts';
+import { LinkForwarder } from './link-forwarder.ts';
+import { OversizedForwards } from './oversized-forwards.ts';
+
+/** Interval in milliseconds between attempts while the log accepts no proposals. */
+export const retryMs = 100;
+
+type AnyLink = Link<ForwardedMessage>;
+
+/**
+ * Sends stored topic messages to other brokers. They wait in *forward queues*, one for each broker that wants them.
+ * Each link has a `LinkForwarder`, which chooses its messages. This class tells the forwarders which queues to read.
+ *
+ * A forwarder skips the topics that can't take its link, and does not look at them again by itself. This class
+ * therefore reports every event that could let such a topic go: a route, a link or a filter has changed, the pause
+ * after a refusal has ended, or a message is back in its queue.
+ *
+ * In each *turn*, one pass of the master's event loop, the caller calls `beginTurn`, and then `forward` for each link.
+ */
+export class TopicForwarding {
+  readonly oversized: OversizedForwards;
+  readonly #context: LinkContext;
+  readonly #forwards: MasterForwards;
+  readonly #forwarders = new Map<AnyLink, LinkForwarder>();
+  /** The forward queues that have messages in this turn, by name. The forwarders have no cursors in other queues. */
+  #queues: ReadonlyMap<string, ForwardQueue> = new Map();
+  /** The queues that each link may read in this turn, by the link's name. */
+  readonly #queuesByLink = new Map<string, ForwardQueue[]>();
+  /** The sending links and the version of `NetworkLinks`, as of the last turn in which a queue had messages. */
+  #network = { sending: [] as readonly AnyLink[], networkLinksVersion: 0 };
+  #nowMs = 0;
+  #dueMs = Infinity;
+
+  constructor(context: LinkContext) {
+    this.#context = context;
+    this.#forwards = context.local.forwards;
+    this.oversized = new OversizedForwards(this.#forwards);
+  }
+
+  /** When a turn is due even if nothing happens; Infinity: never. */
+  get nextMs(): number {
+    return Math.min(this.#dueMs, this.oversized.dueMs);
+  }
+
+  /** Routes have changed, so topic messages that a link has skipped may take that link now. */
+  handleDemandChanges(changes: readonly DemandChange[]): void {
+    if (this.#queues.size === 0) return;
+    for (const { broker, destination } of changes) {
+      if (!isTopicDemand(destination) && !isPresence(destination)) continue;
+      // A pattern, the route for replies or the route to the broker itself (`isPresence`) can affect any topic.
+      const topic = isNamedTopic(destination) && !hasWildcard(destination) ? destination : null;
+      this.reconsider(forwardQueueIn(hostOf(destination), broker), topic);
+    }
+  }
+
+  /** Makes the links return to the queue's messages of that topic that they have skipped; null: of all topics. */
+  reconsider(queue: string, topic: string | null): void {
+    if (!this.#queues.has(queue)) return;
+    for (const forwarder of this.#forwarders.values()) forwarder.reconsider(queue, topic);
+  }
+
+  handleLinkRemoved(link: AnyLink): void {
+    this.#forwarders.delete(link);
+  }
+
+  beginTurn(): void {
+    const { local, links } = this.#context;
+    this.#nowMs = local.now();
+    this.#dueMs = Infinity;
+    const queues = this.#forwards.queues();
+    if (queues.length > 0 || this.#queues.size > 0) this.#setQueues(queues);
+
+    // The receiver has refused these destinations for the broker `addressee`, and their pause has ended.
+    for (const link of links.values())
+      for (const { destination, addressee } of link.takeReleased())
+        this.#forwarders.get(link)?.reconsider(forwardQueueIn(link.filter.host, addressee), destination);
+    for (const { queue, position } of this.oversized.takeDue(this.#nowMs)) this.#handleReturn(queue, position, false);
+    for (const { queue, position, isOversized } of this.#forwards.takeLate())
+      this.#handleReturn(queue, position, isOversized);
+  }
+
+  /**
+   * Lets the link take messages: see `LinkForwarder.forward`. Returns the log position before which no message waits
+   * for the link any more. That is Infinity if nothing waits or the link does not send, and 0 if the log has accepted
+   * nothing.
+   */
+  forward(link: AnyLink, keepsLogOrder: boolean): number {
+    if (this.#queues.size === 0 || !link.isSending) return Infinity;
+    const forwarder = this.#forwarders.getOrInsertComputed(
+      link,
+      () => new LinkForwarder(this.#context, link, this.oversized),
+    );
+    const queues = (this.#queuesByLink.get(link.name) ?? []).filter(({ host }) => host === link.filter.host);
+    const firstWaitingPosition = forwarder.forward(queues, keepsLogOrder, this.#nowMs);
+    this.#dueMs = Math.min(this.#dueMs, forwarder.dueMs);
+    if (firstWaitingPosition !== null) return firstWaitingPosition;
+
+    // The log accepts nothing now. After a pause, all links begin again with the first messages.
+    for (const other of this.#forwarders.values()) other.dropCursors();
+    this.#dueMs = Math.min(this.#dueMs, this.#nowMs + retryMs);
+    return 0;
+  }
+
+  #setQueues(queues: readonly ForwardQueue[]): void {
+    this.#queues = new Map(queues.map((queue) => [queue.name, queue]));
+    const hasOtherRoutes = this.#takeNetworkChange();
+    for (const forwarder of this.#forwarders.values()) {
+      forwarder.keepCursorsIn(this.#queues);
+      if (hasOtherRoutes) forwarder.reconsiderAll();
+    }
+    this.#queuesByLink.clear();
+    for (const queue of queues.filter(({ isPaused }) => !isPaused))
+      for (const link of this.#linksTo(queue)) this.#queuesByLink.getOrInsertComputed(link, () => []).push(queue);
+  }
+
+  /** Whether other links are sending than at the last call, or a link anywhere in the network has changed. */
+  #takeNetworkChange(): boolean {
+    const before = this.#network;
+    const sending = [...this.#context.links.values()].filter((link) => link.isSending);
+    const networkLinksVersion = this.#forwards.networkLinks.version;
+    this.#network = { sending, networkLinksVersion };
+    const hasSameLinks = sending.length === before.sending.length && sending.every((l, i) => l === before.sending[i]);
+    return !hasSameLinks || networkLinksVersion !== before.networkLinksVersion;
+  }
+
+  /**
+   * The links that can carry messages to the queue's broker. A missing route does not rule a link out: a neighbour
+   * whose best route leads back through this broker announces none, although it may have a way around a filter.
+   */
+  #linksTo({ broker, host }: ForwardQueue): Iterable<string> {
+    const { demand } = this.#context;
+    const { networkLinks } = this.#forwards;
+    if (!networkLinks.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
+    return new Set([...demand.linksTo(broker), ...networkLinks.allLinksTo(broker, host)]);
+  }
+
+  /** A message is back in its queue, or is due for another attempt. It may have left the queue since. */
+  #handleReturn(name: string, position: number, isOversized: boolean): void {
+    const message = this.#forwards.next(name, position);
+    if (message?.position !== position) return;
+    const queue = this.#queues.get(name)!;
+    if (isOversized) this.oversized.add(queue, message, this.#nowMs);
+    else for (const forwarder of this.#forwarders.values()) forwarder.returnTo(queue, message);
+  }
+}
