@@ -1,7 +1,7 @@
 import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { Mutant, SourceEdit } from './mutant.ts';
 
-const demand = 'federation/src/demand/network-demand.ts';
+const ownRoutes = 'federation/src/demand/own-routes.ts';
 const masterLinks = 'federation/src/master-links.ts';
 const commands = 'core/src/state/links/link-commands.ts';
 const recovery = 'core/src/state/links/link-recovery.ts';
@@ -59,12 +59,12 @@ export const networkMutants: readonly NetworkMutant[] = [
     'routes are not checked for loops',
     { ...quiet, shape: 'ring' },
     {
-      file: demand,
+      file: 'federation/src/demand/demand-route.ts',
       from: 'return !path.includes(broker);',
       to: 'return true;',
     },
   ),
-  broken('demand is not withdrawn', quiet, after(demand, 'endDemand(destination: string): void {', 'return;')),
+  broken('demand is not withdrawn', quiet, after(ownRoutes, 'endDemand(destination: string): void {', 'return;')),
   broken(
     'received topic messages are not recorded',
     { ...outages, intervention: 'release' },

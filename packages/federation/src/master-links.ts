@@ -194,7 +194,7 @@ export class MasterLinks {
   #checkInvariants(): void {
     const { links, demand, interests } = this.#context;
     for (const [name, { state }] of links)
-      assert((state === 'open') === demand.hasNeighbour(name), 'exactly the open links exchange demand');
+      assert((state === 'open') === demand.neighbours.has(name), 'exactly the open links exchange demand');
     interests.checkInvariants();
   }
 

@@ -1,4 +1,4 @@
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '../demand/demand-route.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import type { BridgeAction, BridgedMessage, BridgeObstacle, BridgeOptions, RemoteEvent } from './bridge-types.ts';
 import { durableNamePrefix } from './durable-topics.ts';

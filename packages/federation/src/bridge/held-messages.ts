@@ -1,6 +1,6 @@
 import { assert, escapeControls } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '../demand/demand-route.ts';
 import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-types.ts';
 import { messageSize } from './fetched-messages.ts';
 

@@ -1,9 +1,8 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { isNamedDestination } from '@lockstep/kernel';
 
-import { isTaking } from '../demand/demand-route.ts';
+import { isTaking, isTopicDemand } from '../demand/demand-route.ts';
 import type { BrokerDemand, DemandAnnouncement } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
 
 /**
  * The demand for one name or pattern. `pattern.covers(x)` asks whether it matches all that `x` matches, and

@@ -1,8 +1,8 @@
 import { parseSelector, Selector } from '@lockstep/core';
 import { decodeText, fromActiveMqName, topicOfConsumerAdvisory } from '@lockstep/kernel';
 
+import { isTopicDemand } from '../demand/demand-route.ts';
 import type { BrokerDemand } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
 import type { RemoteDurableSubscriptions } from './bridge-memory.ts';
 
 /** `destinations`: names or patterns, as this broker writes them. `selector` null: it takes all messages. */

@@ -1,9 +1,8 @@
 import type { ForwardedMessage, ForwardingTarget } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
-import { isSameDemand, presenceDestination } from '../demand/demand-route.ts';
+import { isSameDemand, isTopicDemand, presenceDestination } from '../demand/demand-route.ts';
 import type { BrokerDemand, DemandRoute } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgeAction } from './bridge-types.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
 import { destinationName, homeBrokerOf, isTemporary, RecentMap } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '../demand/demand-route.ts';
 import { LinkCredit } from '../protocol/link-credit.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import { recentIdsMax } from './bridge-memory.ts';

@@ -1,7 +1,7 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { RecentMap, toActiveMqName } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '../demand/demand-route.ts';
 import { recentIdsMax } from './bridge-memory.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
 import type {

@@ -5,7 +5,7 @@ import { hostOf } from '@lockstep/kernel';
 import type { ReceiverCapacity } from '../protocol/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { RemoteQueueDemand } from '../routing/remote-queue-demand.ts';
-import { isQueueDemand } from './network-demand.ts';
+import { isQueueDemand, isRouteAround } from './demand-route.ts';
 import type { NetworkDemand } from './network-demand.ts';
 
 /** Credit keys that are examined for a link in one turn. */
@@ -101,7 +101,7 @@ export class CreditWatch {
 
   /** False: the broker behind the link learns of no demand for `creditKey`, and so cannot use credit for it. */
   #mayAnnounce(link: string, creditKey: string): boolean {
-    return this.#demand.relaysTo(link) || this.#demand.localDemand(creditKey) !== null;
+    return this.#demand.neighbours.relaysTo(link) || this.#demand.own.demandFor(creditKey) !== null;
   }
 
   /** The queue or its consumers may take more messages than before. */
@@ -152,8 +152,8 @@ export class CreditWatch {
 
   /** Whether a client here wants the credit key, or a broker whose path does not lead through `peer`. */
   #isWanted(creditKey: string, peer: string): boolean {
-    if (this.#demand.localDemand(creditKey) !== null) return true;
-    return this.#demand.routesNamed(creditKey).some(({ route }) => this.#demand.isRouteAround(route.path, peer));
+    if (this.#demand.own.demandFor(creditKey) !== null) return true;
+    return this.#demand.routesNamed(creditKey).some(({ route }) => isRouteAround(route.path, peer));
   }
 }
 

@@ -8,9 +8,8 @@ import { noteAnnouncedLinks } from '../routing/announced-links.ts';
 import type { GapReporter } from '../topics/gap-reporter.ts';
 import type { SourceOutages } from '../topics/source-outages.ts';
 import type { TopicForwarding } from '../topics/topic-forwarding.ts';
-import { completesDemand, isCollecting, isPresence } from './demand-route.ts';
+import { completesDemand, isCollecting, isPresence, isQueueDemand } from './demand-route.ts';
 import type { DemandAnnouncement } from './demand-route.ts';
-import { isQueueDemand } from './network-demand.ts';
 
 /**
  * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
@@ -66,9 +65,9 @@ export class DemandExchange {
    */
   start(): void {
     const { demand } = this.#context;
-    demand.beginIncomplete();
+    demand.own.beginIncomplete();
     this.updateLocalDemand();
-    demand.wantReplies(defaultHost);
+    demand.own.wantReplies(defaultHost);
   }
 
   /**
@@ -80,9 +79,9 @@ export class DemandExchange {
     // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
     // of that from the previous master.
     for (const topic of [...local.state.endedTopics.keys()].filter(isTopic)) {
-      if (local.demand.demandFor(topic) === null) demand.endDemand(topic);
+      if (local.demand.demandFor(topic) === null) demand.own.endDemand(topic);
     }
-    demand.complete();
+    demand.own.complete();
   }
 
   /**
@@ -92,8 +91,8 @@ export class DemandExchange {
   handleLinkAdded(link: BrokerLink): void {
     const { local, demand } = this.#context;
     const { host } = link.filter;
-    if (host !== defaultHost) demand.wantReplies(host);
-    demand.setLinks(host, local.forwards.exitsIn(host));
+    if (host !== defaultHost) demand.own.wantReplies(host);
+    demand.own.setLinks(host, local.forwards.exitsIn(host));
     this.updateStaticQueues(link);
   }
 
@@ -117,7 +116,7 @@ export class DemandExchange {
   announceLinks(): void {
     const { local, demand, linkOptions } = this.#context;
     const hosts = new Set([...linkOptions.values()].map(({ filter }) => filter.host));
-    for (const host of hosts) demand.setLinks(host, local.forwards.exitsIn(host));
+    for (const host of hosts) demand.own.setLinks(host, local.forwards.exitsIn(host));
   }
 
   /** Call it after the link itself has handled the message. */
@@ -156,11 +155,11 @@ export class DemandExchange {
   updateLocalDemand(): void {
     const { local, demand, interests, creditWatch } = this.#context;
     for (const destination of local.demand.takeChanged()) {
-      const before = demand.localDemand(destination);
+      const before = demand.own.demandFor(destination);
       const ofClients = local.demand.demandFor(destination);
       // The demand gets a claim, the rank among other brokers, if the clients include an exclusive consumer.
       const want = demand.claims.withClaim(ofClients, destination, local.now());
-      demand.setDemand(destination, want);
+      demand.own.setDemand(destination, want);
       creditWatch.markLocalChange(destination);
       // The queue's exclusive consumer may have moved between a local client and a link.
       const hasOtherClaim = want?.exclusive !== before?.exclusive;
@@ -169,7 +168,7 @@ export class DemandExchange {
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
       if (hasOtherClaim || hasCollectors) local.binder.handleDemandChange([destination]);
     }
-    if (!demand.isComplete && local.demand.isComplete && interests.hasCopiedAll) this.#complete();
+    if (!demand.own.isComplete && local.demand.isComplete && interests.hasCopiedAll) this.#complete();
   }
 
   /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */

@@ -13,8 +13,8 @@
  * The last one is Lyon's *general route*, which the code calls its *presence*. A broker has one whether or not it wants
  * anything, and announces it after its other routes.
  */
-import type { DemandStamp, LinkExit, LinkFilterOptions, LocalDemand, RemoteInterest } from '@lockstep/core';
-import { defaultHost, inHost, plainName } from '@lockstep/kernel';
+import type { DemandStamp, LinkExit, LinkFilter, LinkFilterOptions, LocalDemand, RemoteInterest } from '@lockstep/core';
+import { defaultHost, inHost, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 /** The destination of the general routes in the default virtual host. No queue or topic has this name. */
 export const presenceDestination = '';
@@ -28,6 +28,20 @@ export function presenceIn(host: string): string {
 
 export function isPresence(destination: string): boolean {
   return destination === presenceDestination || plainName(destination) === presenceInOtherHosts;
+}
+
+/** Replies to temporary destinations travel like topic messages, so their demand counts as that of a topic. */
+export function isTopicDemand(destination: string): boolean {
+  return isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
+}
+
+export function isQueueDemand(destination: string): boolean {
+  return !isPresence(destination) && !isTopicDemand(destination);
+}
+
+/** Whether routes of that destination cross a link with this filter. General routes do, within the link's host. */
+export function crossesLink(destination: string, filter: LinkFilter): boolean {
+  return isPresence(destination) ? destination === presenceIn(filter.host) : filter.passes(destination);
 }
 
 /**
@@ -76,8 +90,8 @@ export interface DemandRoute {
   /** A name, a pattern, or the result of `presenceIn`. */
   readonly destination: string;
   /**
-   * null: the demand has ended. Only topics have such routes, so that brokers that were unreachable learn about the
-   * end; a queue's route is removed instead.
+   * null: the demand has ended, and the route is a *withdrawal*. Only topics have such routes, so that brokers that were
+   * unreachable learn about the end; a queue's route is removed instead.
    */
   readonly want: BrokerDemand | null;
   /**
@@ -89,6 +103,15 @@ export interface DemandRoute {
    * The brokers on the path, from the next one to the one with the demand. Never empty; many routes share one array.
    */
   readonly path: readonly string[];
+}
+
+export function isWithdrawal({ want }: DemandRoute): boolean {
+  return want === null;
+}
+
+/** Whether a path avoids that broker. Otherwise the route would lead in a loop from there. */
+export function isRouteAround(path: readonly string[], broker: string): boolean {
+  return !path.includes(broker);
 }
 
 /** The last part of a stored route's stamp. Real routes count their changes from 1. */
@@ -108,8 +131,13 @@ export function toStoredRoute({ destination, broker, since, via = [] }: RemoteIn
 
 const storedDemand: BrokerDemand = { credit: null, durable: true, selectors: null };
 
+/** Whether the stamp is that of a stored route, or of an interest that has come as one. */
+export function isStoredStamp([, , change]: DemandStamp): boolean {
+  return change === storedChange;
+}
+
 export function isStoredRoute({ want, since }: DemandRoute): boolean {
-  return since[2] === storedChange && want?.durable === true;
+  return isStoredStamp(since) && want?.durable === true;
 }
 
 /** False while the queue is paused there, or its last workers are shutting down. The route then gets no messages. */

@@ -3,12 +3,12 @@ import { hostOf } from '@lockstep/kernel';
 
 import type { FoundRoute } from './best-routes.ts';
 import type { BrokerDemand, DemandRoute, ExclusiveClaim, FormerClaims } from './demand-route.ts';
+import type { OwnRoutes } from './own-routes.ts';
 
 /** The part of `NetworkDemand` that holds the claims. */
 interface ClaimedDemand {
   readonly options: { readonly broker: string };
-  localDemand(destination: string): BrokerDemand | null;
-  setDemand(destination: string, want: BrokerDemand): void;
+  readonly own: OwnRoutes;
   routesFor(destination: string): readonly FoundRoute[];
   routesTo(broker: string): readonly DemandRoute[];
 }
@@ -50,7 +50,7 @@ export class ExclusiveClaims {
     if (waitsForNode) this.#waiting.set(queue, former);
     if (waitsForNode && former !== null) return { ...want, exclusive: former };
     if (exclusive === undefined) return want;
-    const before = this.#demand.localDemand(queue)?.exclusive;
+    const before = this.#demand.own.demandFor(queue)?.exclusive;
     if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
     const known = this.#demand.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
     const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
@@ -60,7 +60,7 @@ export class ExclusiveClaims {
   /** The route to the queue's exclusive consumer; undefined: there is none, or it is a client of this broker. */
   findExclusive(queue: string): FoundRoute | undefined {
     let winner: FoundRoute | undefined;
-    let best = this.#demand.localDemand(queue)?.exclusive;
+    let best = this.#demand.own.demandFor(queue)?.exclusive;
     for (const found of this.#demand.routesFor(queue)) {
       const claim = found.route.want?.exclusive;
       if (claim === undefined) continue;
@@ -86,13 +86,13 @@ export class ExclusiveClaims {
   restoreClaims({ broker, queues }: FormerClaims): void {
     if (broker !== this.#demand.options.broker) return;
     for (const [queue, exclusive] of queues) {
-      const want = this.#demand.localDemand(queue);
+      const want = this.#demand.own.demandFor(queue);
       if (want === null) continue;
       // The consumer may be at a node that has not attached yet.
       const isAwaited = this.#waiting.has(queue);
       if (isAwaited) this.#waiting.set(queue, exclusive);
       if (isAwaited || (want.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs))
-        this.#demand.setDemand(queue, { ...want, exclusive });
+        this.#demand.own.setDemand(queue, { ...want, exclusive });
     }
   }
 }

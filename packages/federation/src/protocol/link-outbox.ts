@@ -73,7 +73,7 @@ export class LinkOutbox {
 
   /** True if messages are held, so that the link should announce at once. */
   get awaitsAnnouncement(): boolean {
-    return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
+    return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.neighbours.progressOf(this.#link)?.sentBatch ?? 0);
   }
 
   get hasUnstored(): boolean {
@@ -111,7 +111,7 @@ export class LinkOutbox {
    * are held behind it.
    */
   push(action: SendAction): void {
-    const progress = this.#demand.progressOf(this.#link);
+    const progress = this.#demand.neighbours.progressOf(this.#link);
     const message = action.type === 'send' ? action.message : null;
     const isClientMessage = message === null;
     const isEarly = isClientMessage && progress !== null && progress.awaitedBatch > progress.sentBatch;
@@ -134,7 +134,7 @@ export class LinkOutbox {
    * 5. It is sent.
    */
   pump(): number | null {
-    if (this.#held.length > 0) this.#release(this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
+    if (this.#held.length > 0) this.#release(this.#demand.neighbours.progressOf(this.#link)?.sentBatch ?? 0);
     while (this.#head < this.#waiting.length) {
       const action = this.#waiting[this.#head]!;
       if (action.type === 'send') this.#connections.send(this.#link, action.message);

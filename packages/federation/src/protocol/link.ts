@@ -294,7 +294,7 @@ export class Link<M> implements LinkCapacity {
         break;
       case 'announce':
         // A large announcement that is being sent in parts keeps its pace. Only a new one goes early.
-        if (this.#demand.progressOf(this.name)?.isWithinBatch === false) this.#sendAnnouncement(nowMs, out);
+        if (this.#demand.neighbours.progressOf(this.name)?.isWithinBatch === false) this.#sendAnnouncement(nowMs, out);
         break;
       case 'pause':
         if (this.#state !== 'waiting' && this.#state !== 'paused')
@@ -424,11 +424,11 @@ export class Link<M> implements LinkCapacity {
    * only if messages wait for it (`announce`), and then without `isComplete`.
    */
   get #mayAnnounce(): boolean {
-    return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.isBridge !== true);
+    return this.#announcesDemand && (this.#demand.own.isComplete || this.#peer?.isBridge !== true);
   }
 
   get #hasPendingDemand(): boolean {
-    return this.#mayAnnounce && this.#demand.hasAnnouncement(this.name);
+    return this.#mayAnnounce && this.#demand.neighbours.hasAnnouncement(this.name);
   }
 
   /** Announces this side's demand, and grants credit for it. */

@@ -1,6 +1,6 @@
 import { isTemporary } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand } from '../demand/demand-route.ts';
 
 /**
  * Whether each message names the brokers that it is for: those with demand for the topic, or the one where the owner of

@@ -5,9 +5,8 @@ import { assert, hostOf, isNamedTopic } from '@lockstep/kernel';
 import type { FoundRoute } from '../demand/best-routes.ts';
 import { interestBytesOf } from '../demand/demand-memory.ts';
 import type { DemandUsage } from '../demand/demand-memory.ts';
-import { isPresence, presenceIn, toStoredRoute } from '../demand/demand-route.ts';
+import { isPresence, isTopicDemand, presenceIn } from '../demand/demand-route.ts';
 import type { DemandAnnouncement, DemandRoute } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
 import type { DemandChange, NetworkDemand } from '../demand/network-demand.ts';
 import { BrokerInterests } from './broker-interests.ts';
 
@@ -59,8 +58,7 @@ export interface InterestRules {
  *
  * A broker is *due* at its `dueMs`, when `applyChanges` examines its interests without a route; 0 means at once. An
  * interest that is *passed on* is announced to the neighbours as a *stored route*, so that they keep their messages for
- * the absent broker too. This class gives such routes to `NetworkDemand` with `setStored`, and gets those of the
- * neighbours from `takeStored`.
+ * the absent broker too. `StoredRoutes` has these routes, and those that the neighbours pass on.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -137,7 +135,7 @@ export class InterestSynchronizer {
       const change = this.#updateInterest(this.#of(broker, hostOf(destination)), destination, nowMs);
       if (change !== null) changes.push(change);
     }
-    for (const stored of this.#demand.takeStored()) this.#adopt(stored, nowMs, changes);
+    for (const stored of this.#demand.stored.takeReceived()) this.#adopt(stored, nowMs, changes);
     if (nowMs >= this.#nextMs) this.#examineDue(nowMs, changes);
     return changes;
   }
@@ -303,7 +301,7 @@ export class InterestSynchronizer {
    */
   #hasEnded(interests: BrokerInterests, interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
     if (this.#rules.isKept(interest)) return false;
-    if (this.#hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
+    if (this.#hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.stored.isWithdrawn(interest)))
       return true;
     if (!this.#rules.isCutOff(interest)) {
       this.#endsMs.delete(interest);
@@ -323,7 +321,7 @@ export class InterestSynchronizer {
     const known = interests.get(destination);
     if (known?.durable === true && (compareStamps(known.since, route.since) >= 0 || this.#rules.isKept(known))) return;
     const interest = interestOf(broker, route);
-    if (this.#demand.isWithdrawn(interest)) return;
+    if (this.#demand.stored.isWithdrawn(interest)) return;
     changes.push(this.#set(interests, interest));
     this.#markUnreachable(interests, destination, nowMs);
   }
@@ -379,19 +377,17 @@ export class InterestSynchronizer {
   }
 
   #markReachable(interests: BrokerInterests, destination: string): void {
-    this.#demand.setStored(interests.broker, destination, undefined);
+    this.#demand.stored.delete(interests.broker, destination);
     const interest = interests.get(destination);
     if (interest !== undefined) this.#endsMs.delete(interest);
     interests.unreachableSince.delete(destination);
   }
 
-  /**
-   * The interest has no route. A durable one is passed on to the neighbours (`setStored`), and any other will expire.
-   */
+  /** The interest has no route. A durable one is passed on to the neighbours, and any other will expire. */
   #markUnreachable(interests: BrokerInterests, destination: string, nowMs: number): void {
     const interest = interests.get(destination)!;
-    const { broker, unreachableSince } = interests;
-    if (interest.durable) this.#demand.setStored(broker, destination, toStoredRoute(interest));
+    const { unreachableSince } = interests;
+    if (interest.durable) this.#demand.stored.add(interest);
     else this.#examineAt(interests, nowMs + this.#holdMs);
     if (!unreachableSince.has(destination)) unreachableSince.set(destination, nowMs);
   }

@@ -1,7 +1,7 @@
 import type { ChosenLinkCredit, LinkDropCause, LinkFilter, NetworkLinks, OfferedMessage } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
-import { isPresence, isTaking } from '../demand/demand-route.ts';
+import { isPresence, isRouteAround, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
 /** Greatest difference expected between the clocks of two masters. */
@@ -161,7 +161,7 @@ export class MessageRouter {
     for (const { link: name, route } of this.#demand.routesNamed(destination)) {
       const link = this.#links.get(name);
       // `isRouteAround`: the path avoids `from`, so the messages would not go back there.
-      if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
+      if (link === undefined || counted.has(name) || !isRouteAround(route.path, from)) continue;
       if (!isTaking(route) || !link.passes(destination, 0)) continue;
       counted.add(name);
       forwardable += link.forwardableFor(route.destination, backlogAt(name));

@@ -2,8 +2,7 @@ import { hasWildcard } from '@lockstep/core';
 import type { ForwardedMessage, ForwardQueue, MasterForwards } from '@lockstep/core';
 import { hostOf, isNamedTopic } from '@lockstep/kernel';
 
-import { isPresence } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isPresence, isTopicDemand } from '../demand/demand-route.ts';
 import type { DemandChange } from '../demand/network-demand.ts';
 import type { LinkContext } from '../link-context.ts';
 import type { Link } from '../protocol/link.ts';

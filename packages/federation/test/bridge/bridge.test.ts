@@ -25,7 +25,7 @@ t.test('the bridge fetches the messages of a queue with local demand, up to the 
   const bench = new BridgeBench();
   for (const id of ['a', 'b', 'c']) bench.remote.put(mail(id, '/queue/q'));
   bench.near.free = () => 2 - bench.near.stored.length;
-  bench.near.demand.setDemand('/queue/q', wanted);
+  bench.near.demand.own.setDemand('/queue/q', wanted);
   bench.connect();
   bench.runUntilIdle();
   t.same(bench.remote.subscribed, ['/queue/q 5']);
@@ -39,7 +39,7 @@ t.test('the bridge fetches the messages of a queue with local demand, up to the 
 
   bench.consume();
   bench.near.free = () => 0;
-  bench.near.demand.setDemand('/queue/q', null);
+  bench.near.demand.own.setDemand('/queue/q', null);
   bench.runUntilIdle();
   t.same(bench.remote.subscribed, []);
   t.same(bench.remote.stored('/queue/q'), ['c'], 'the message without credit returns to the remote broker');
@@ -49,10 +49,10 @@ t.test('the bridge fetches the messages of a queue with local demand, up to the 
 
 t.test('the bridge fetches nothing for a paused queue', (t) => {
   const bench = new BridgeBench();
-  bench.near.demand.setDemand('/queue/q', wanted);
+  bench.near.demand.own.setDemand('/queue/q', wanted);
   bench.connect();
   bench.runUntilIdle();
-  bench.near.demand.setDemand('/queue/q', { ...wanted, credit: 0 });
+  bench.near.demand.own.setDemand('/queue/q', { ...wanted, credit: 0 });
   bench.runUntilIdle();
   t.same(bench.remote.subscribed, []);
   t.end();
@@ -60,7 +60,7 @@ t.test('the bridge fetches nothing for a paused queue', (t) => {
 
 t.test('the bridge does not store a message again that ActiveMQ redelivers because an ACK was lost', (t) => {
   const bench = new BridgeBench({ product: 'activemq' });
-  bench.near.demand.setDemand('/queue/q', wanted);
+  bench.near.demand.own.setDemand('/queue/q', wanted);
   bench.connect();
   bench.runUntilIdle();
   bench.remote.put(mail('a', '/queue/q'));
@@ -77,7 +77,7 @@ t.test('the bridge does not store a message again that ActiveMQ redelivers becau
 t.test('the bridge fetches each message of a topic once, and ignores those that its own broker has sent', (t) => {
   const bench = new BridgeBench({ listed: ['/topic/t'] });
   const came: unknown[] = [];
-  bench.near.demand.setDemand('/topic/t', wanted);
+  bench.near.demand.own.setDemand('/topic/t', wanted);
   bench.connect();
   bench.runUntilIdle();
   const step = bench.near.step.bind(bench.near);
@@ -97,10 +97,10 @@ t.test('RabbitMQ gets the messages of an ended subscription back in order, and t
   const bench = new BridgeBench();
   for (const id of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) bench.remote.put(mail(id, '/queue/q'));
   bench.near.free = () => 2 - bench.near.stored.length;
-  bench.near.demand.setDemand('/queue/q', wanted);
+  bench.near.demand.own.setDemand('/queue/q', wanted);
   bench.connect();
   bench.runUntilIdle();
-  bench.near.demand.setDemand('/queue/q', null);
+  bench.near.demand.own.setDemand('/queue/q', null);
   bench.runUntilIdle();
   t.same([bench.remote.subscribed, bench.remote.stored('/queue/q')], [[], ['c', 'd', 'e', 'f', 'g', 'a', 'b']]);
   t.match(bench.near.link.details, { state: 'open', lastError: null });
@@ -114,7 +114,7 @@ t.test('consumers that come and go do not use up the delivery limit of messages 
   bench.near.free = () => 0;
   bench.connect();
   for (let times = 0; times < 30; times++) {
-    bench.near.demand.setDemand('/queue/q', times % 2 === 0 ? wanted : null);
+    bench.near.demand.own.setDemand('/queue/q', times % 2 === 0 ? wanted : null);
     bench.runUntilIdle();
   }
   t.same(bench.remote.stored('/queue/q'), ['a', 'b', 'c']);
@@ -142,7 +142,7 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
     ['priority > 4', ''],
   ] as const) {
     const bench = new BridgeBench({ product: 'activemq' });
-    bench.near.demand.setDemand('/queue/q', { ...wanted, selectors: [selector] });
+    bench.near.demand.own.setDemand('/queue/q', { ...wanted, selectors: [selector] });
     bench.connect();
     bench.runUntilIdle();
     t.same(bench.remote.subscribed, [`/queue/q 5${told}`]);
@@ -152,7 +152,7 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
 
 t.test('a message of a topic pattern with an unknown destination is dropped, and reported for a minute', (t) => {
   const bench = new BridgeBench({ product: 'activemq', reportsConsumers: true, listed: [] });
-  bench.near.demand.setDemand('/topic/trips.>.late', { credit: null, durable: false, selectors: null });
+  bench.near.demand.own.setDemand('/topic/trips.>.late', { credit: null, durable: false, selectors: null });
   bench.connect();
   bench.runUntilIdle();
   const actionsFor = (destination: string): readonly string[] => {

@@ -8,7 +8,7 @@ const queues = ['/queue/q.a', '/queue/q.b', '/queue/q.c'];
 /** A link to an ActiveMQ, with a prefetch of 5. */
 function linked(demand: readonly string[], drains: readonly string[] = []): BridgeBench {
   const bench = new BridgeBench({ product: 'activemq', reportsConsumers: true, listed: [], drains });
-  for (const name of demand) bench.near.demand.setDemand(name, wanted);
+  for (const name of demand) bench.near.demand.own.setDemand(name, wanted);
   bench.connect();
   bench.bridge!.handleLinkMessage({ type: 'grant', limits: demand.map((name) => [name, 1000]) }, 0, []);
   bench.runUntilIdle();

@@ -25,7 +25,7 @@ t.test('a drained queue is fetched completely, without demand or credit', (t) =>
 
 t.test('a link that only drains fetches no other queue', (t) => {
   const bench = draining(['a'], { drains: ['/queue/q'], listed: ['/queue/other'], fetches: false });
-  bench.near.demand.setDemand('/queue/other', wanted);
+  bench.near.demand.own.setDemand('/queue/other', wanted);
   bench.remote.put(mail('b', '/queue/other'));
   bench.connect();
   bench.runUntilIdle();

@@ -25,7 +25,7 @@ function run(seed: number): { readonly sent: readonly string[]; readonly found: 
       else bench.send('/queue/q', [id]);
     },
     () => {
-      bench.near.demand.setDemand('/queue/q', random.below(2) === 0 ? wanted : null);
+      bench.near.demand.own.setDemand('/queue/q', random.below(2) === 0 ? wanted : null);
       bench.near.step({ type: 'tick' });
     },
     () => {

@@ -52,7 +52,9 @@ class Net {
           [one, other],
           [other, one],
         ] as const) {
-          const advert = this.brokers[from]!.hasAnnouncement(link) ? this.brokers[from]!.nextAnnouncement(link) : null;
+          const advert = this.brokers[from]!.neighbours.hasAnnouncement(link)
+            ? this.brokers[from]!.nextAnnouncement(link)
+            : null;
           if (advert === null) continue;
           said = true;
           for (const { set, unset } of advert.brokers) this.announced += set.length + unset.length;
@@ -74,7 +76,7 @@ class Net {
 
 t.test('in a ring, each broker has one route to a consumer, and it is the shortest', (t) => {
   const net = new Net(['ab', 'bc', 'cd', 'de', 'ea']);
-  net.brokers['c']!.setDemand('/queue/q', want);
+  net.brokers['c']!.own.setDemand('/queue/q', want);
   net.runUntilIdle();
   t.same(
     ['a', 'b', 'd', 'e'].map((name) => net.paths(name, '/queue/q')),
@@ -86,12 +88,12 @@ t.test('in a ring, each broker has one route to a consumer, and it is the shorte
 
 t.test('the end of demand reaches all brokers of a ring, also after a link has closed', (t) => {
   const net = new Net(['ab', 'bc', 'cd', 'de', 'ea']);
-  net.brokers['c']!.setDemand('/queue/q', want);
+  net.brokers['c']!.own.setDemand('/queue/q', want);
   net.runUntilIdle();
   net.close('bc');
   net.runUntilIdle();
   t.same(net.paths('b', '/queue/q'), ['aedc'], 'the route uses the other half of the ring');
-  net.brokers['c']!.setDemand('/queue/q', null);
+  net.brokers['c']!.own.setDemand('/queue/q', null);
   net.runUntilIdle();
   for (const name of 'abde') t.same(net.paths(name, '/queue/q'), [], name);
   t.end();
@@ -99,7 +101,7 @@ t.test('the end of demand reaches all brokers of a ring, also after a link has c
 
 t.test('demand is announced over no more links than networkTTL', (t) => {
   const net = new Net(['ab', 'bc', 'cd', 'de'], 2);
-  net.brokers['a']!.setDemand('/queue/q', want);
+  net.brokers['a']!.own.setDemand('/queue/q', want);
   net.runUntilIdle();
   t.same(
     ['b', 'c', 'd', 'e'].map((name) => net.paths(name, '/queue/q')),
@@ -111,8 +113,8 @@ t.test('demand is announced over no more links than networkTTL', (t) => {
 t.test('a destination that one link excludes is reached over another link', (t) => {
   const net = new Net(['bc', 'ad', 'dc']);
   net.open('ab', { include: [], exclude: ['/queue/private.>'] });
-  net.brokers['c']!.setDemand('/queue/private.x', want);
-  net.brokers['c']!.setDemand('/queue/open', want);
+  net.brokers['c']!.own.setDemand('/queue/private.x', want);
+  net.brokers['c']!.own.setDemand('/queue/open', want);
   net.runUntilIdle();
   t.same(net.paths('a', '/queue/private.x'), ['dc']);
   t.same(net.paths('a', '/queue/open'), ['bc']);
@@ -121,7 +123,7 @@ t.test('a destination that one link excludes is reached over another link', (t) 
 
 t.test('demand for a pattern gives a route for each matching destination', (t) => {
   const net = new Net(['ab']);
-  net.brokers['b']!.setDemand('/queue/orders.>', want);
+  net.brokers['b']!.own.setDemand('/queue/orders.>', want);
   net.runUntilIdle();
   t.same(net.paths('a', '/queue/orders.new'), ['b']);
   t.same(net.paths('a', '/queue/bills'), []);
@@ -130,14 +132,14 @@ t.test('demand for a pattern gives a route for each matching destination', (t) =
 
 t.test('a change announces only its own destination, and a reconnect announces all', (t) => {
   const net = new Net(['ab', 'bc']);
-  for (let i = 0; i < 10_000; i++) net.brokers['a']!.setDemand(`/queue/q${i}`, want);
+  for (let i = 0; i < 10_000; i++) net.brokers['a']!.own.setDemand(`/queue/q${i}`, want);
   net.runUntilIdle();
   net.announced = 0;
-  net.brokers['a']!.setDemand('/queue/q77', { ...want, credit: 11 });
+  net.brokers['a']!.own.setDemand('/queue/q77', { ...want, credit: 11 });
   net.runUntilIdle();
   t.equal(net.announced, 2, 'one announcement over each link');
-  net.brokers['a']!.setDemand('/queue/q77', { ...want, credit: 11 });
-  t.notOk(net.brokers['a']!.hasAnnouncement('ab'), 'unchanged demand is not announced');
+  net.brokers['a']!.own.setDemand('/queue/q77', { ...want, credit: 11 });
+  t.notOk(net.brokers['a']!.neighbours.hasAnnouncement('ab'), 'unchanged demand is not announced');
   net.announced = 0;
   net.close('ab');
   net.open('ab');
@@ -149,10 +151,10 @@ t.test('a change announces only its own destination, and a reconnect announces a
 
 t.test('the end of the demand for a topic is announced to a broker that was disconnected', (t) => {
   const net = new Net(['ab', 'bc']);
-  net.brokers['a']!.setDemand('/topic/t', want);
+  net.brokers['a']!.own.setDemand('/topic/t', want);
   net.runUntilIdle();
   net.close('bc');
-  net.brokers['a']!.setDemand('/topic/t', null);
+  net.brokers['a']!.own.setDemand('/topic/t', null);
   net.runUntilIdle();
   net.open('bc');
   net.runUntilIdle();
@@ -176,7 +178,7 @@ t.test('a broker that states its networkTtl keeps the same routes, and is told o
     return toggled.every((step) => {
       const [one, other] = [silent!, stating!].map((net) => {
         const site = net.brokers[step];
-        if (site !== undefined) site.setDemand('/topic/t', site.localDemand('/topic/t') === null ? want : null);
+        if (site !== undefined) site.own.setDemand('/topic/t', site.own.demandFor('/topic/t') === null ? want : null);
         else if (net.links.includes(step)) net.close(step);
         else net.open(step);
         net.runUntilIdle();

@@ -8,7 +8,7 @@ const want = { credit: 10, durable: false, selectors: null };
 function pair(): readonly [paris: Side, lyon: Side] {
   const paris = new Side(new BenchStore('paris'), true);
   const lyon = new Side(new BenchStore('lyon'), false);
-  lyon.demand.setDemand('/queue/q', want);
+  lyon.demand.own.setDemand('/queue/q', want);
   return [paris, lyon];
 }
 
@@ -51,7 +51,7 @@ t.test('messages are transferred exactly once if the connection breaks at any po
     // New masters know only what is committed.
     paris = new Side(paris.state, true);
     lyon = new Side(lyon.state, false);
-    lyon.demand.setDemand('/queue/q', want);
+    lyon.demand.own.setDemand('/queue/q', want);
     connect(paris, lyon);
     t.same([paris.stored, lyon.stored], [[], ['a', 'b', 'c']], `broken after ${after} messages`);
   }
@@ -65,7 +65,7 @@ t.test('bound messages without demand return to their queue when the link reconn
   // Only the first message arrives.
   talk(paris, lyon, () => lyon.stored.length === 1);
   disconnect(paris, lyon);
-  lyon.demand.setDemand('/queue/q', null);
+  lyon.demand.own.setDemand('/queue/q', null);
   connect(paris, lyon);
   t.same([paris.stored, lyon.stored], [['b'], ['a']]);
   t.notOk([...paris.state.queues.get('/queue/q')!.values()][0]!.bound, 'the message is no longer bound');
@@ -117,7 +117,7 @@ t.test('a broker that is restored with a new incarnation gets a new series', (t)
   disconnect(paris, lyon);
   backup.incarnation = 2;
   const restored = new Side(backup, false);
-  restored.demand.setDemand('/queue/q', want);
+  restored.demand.own.setDemand('/queue/q', want);
   connect(paris, restored);
   paris.bind('c');
   talk(paris, restored);
@@ -132,7 +132,7 @@ t.test('messages bound to one broker stay bound while another broker answers in 
   paris.bind('a');
   disconnect(paris, lyon);
   const nice = new Side(new BenchStore('nice'), false);
-  nice.demand.setDemand('/queue/q', want);
+  nice.demand.own.setDemand('/queue/q', want);
   connect(paris, nice);
   t.same(paris.closed, [faultTexts['bound-to-another']]);
   t.same([paris.stored, nice.stored], [['a'], []]);

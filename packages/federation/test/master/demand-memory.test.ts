@@ -105,6 +105,6 @@ t.test('a link that announces no demand keeps no changes of it', async (t) => {
   );
   const demand = new NetworkDemand({ broker: 'a', incarnation: 1, mastership: 1, networkTtl: 8 });
   demand.openLink('l', 'b', passAll, false);
-  demand.setDemand('/queue/q', { credit: 1, durable: false, selectors: null });
-  t.notOk(demand.hasAnnouncement('l'));
+  demand.own.setDemand('/queue/q', { credit: 1, durable: false, selectors: null });
+  t.notOk(demand.neighbours.hasAnnouncement('l'));
 });

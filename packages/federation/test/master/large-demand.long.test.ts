@@ -70,13 +70,13 @@ t.test('a neighbour learns of the end of a topic that is forgotten while its cha
   const demand = demandOf('a');
   const topics = namesOf('topic', 1010);
   demand.openLink('l', 'b', passAll);
-  for (const topic of topics) demand.setDemand(topic, want);
+  for (const topic of topics) demand.own.setDemand(topic, want);
   demand.nextAnnouncement('l');
-  for (const topic of topics) demand.setDemand(topic, { ...want, durable: true });
+  for (const topic of topics) demand.own.setDemand(topic, { ...want, durable: true });
   demand.nextAnnouncement('l', 1);
-  for (const topic of topics) demand.setDemand(topic, null);
+  for (const topic of topics) demand.own.setDemand(topic, null);
   const ended = new Set<string>();
-  while (demand.hasAnnouncement('l'))
+  while (demand.neighbours.hasAnnouncement('l'))
     for (const route of demand.nextAnnouncement('l', 100)?.brokers[0]!.set ?? [])
       if (route.want === null) ended.add(route.destination);
   t.equal(ended.size, topics.length);

@@ -81,7 +81,7 @@ t.test('an interest does not expire while demand with an earlier time is announc
 
 /** Passes the announcements of `from` to `to`, in parts of 100 routes. `parts`: how many at most. */
 function announce(from: NetworkDemand, to: NetworkDemand, link: string, parts = Infinity): void {
-  for (let i = 0; i < parts && from.hasAnnouncement(link); i++) {
+  for (let i = 0; i < parts && from.neighbours.hasAnnouncement(link); i++) {
     const announcement = from.nextAnnouncement(link, 100);
     if (announcement !== null) to.applyAnnouncement(link, announcement);
   }
@@ -94,7 +94,7 @@ const brokerNamed = (broker: string, mastership = 1): NetworkDemand =>
 t.test('all interests end that have ended while their broker was away, however many', (t) => {
   const [bench, b] = [new Bench(), brokerNamed('b')];
   const topics = Array.from({ length: 2500 }, (_, i) => `/topic/${i}`);
-  for (const topic of ['/topic/t', ...topics]) b.setDemand(topic, durable);
+  for (const topic of ['/topic/t', ...topics]) b.own.setDemand(topic, durable);
   const connect = (): void => {
     b.openLink('l', 'a', passAll);
     bench.demand.openLink('l', 'b', passAll);
@@ -104,7 +104,7 @@ t.test('all interests end that have ended while their broker was away, however m
   };
   connect();
   for (const side of [b, bench.demand]) side.closeLink('l');
-  for (const topic of topics) b.setDemand(topic, null);
+  for (const topic of topics) b.own.setDemand(topic, null);
   connect();
   t.same(
     [...bench.interests.all()].map(({ destination }) => destination),
@@ -123,15 +123,15 @@ t.test('a later general route does not overtake the demand before it at a broker
   };
   const [earlier, later] = [brokerNamed('c'), brokerNamed('c', 2)];
   for (const c of [earlier, later]) {
-    c.setDemand('/topic/t', durable);
-    for (let i = 0; i < 300; i++) c.setDemand(`/queue/${i}`, { ...durable, durable: false });
+    c.own.setDemand('/topic/t', durable);
+    for (let i = 0; i < 300; i++) c.own.setDemand(`/queue/${i}`, { ...durable, durable: false });
   }
   connect(earlier);
   b.applyAnnouncement('m', { isComplete: false, brokers: [{ broker: 'c', set: [], unset: ['/topic/t'] }] });
   b.openLink('l', 'a', passAll);
   announce(b, bench.demand, 'l', 1);
   connect(later);
-  while (b.hasAnnouncement('l')) {
+  while (b.neighbours.hasAnnouncement('l')) {
     announce(b, bench.demand, 'l', 1);
     t.same(bench.at(0), ['c']);
   }
