@@ -90,7 +90,7 @@ const openRetryMs = 100;
 const reconnectTimeMs = 60_000;
 
 /**
- * The connections of this broker's links, whichever side has opened them. `MasterLinks` in `core` decides what a link
+ * The connections of this broker's links, whichever side has opened them. `MasterLinks` decides what a link
  * sends, and calls `connect`, `send` and `close` here. This class reports back what the connections bring. It also
  * applies the settings, and passes on operators' questions, which have empty answers unless this node is the master.
  *
