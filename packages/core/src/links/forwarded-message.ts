@@ -95,7 +95,7 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly timestampMs: number;
   /** A byte of the wire protocol's own, such as the STOMP version of `headerBlock`. `core` reads only `datedExpiryBit`. */
   readonly envelope: number;
-  /** The sender's header lines, as the first broker received them. */
+  /** The client's header lines, as the first broker received them. */
   readonly headerBlock: Uint8Array;
   readonly body: Uint8Array;
   /**
@@ -130,15 +130,19 @@ export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: nu
   return attributes === null || attributes.expiresAtMs === expiresAtMs ? attributes : { ...attributes, expiresAtMs };
 }
 
-/** Returns a message with `datedExpiryBit` as it is sent. `nowMs`: the sending broker's time. */
+/**
+ * Prepares a message with a *dated* expiry for the wire. Such an expiry is not a time that the client has stated: a
+ * broker has added a lifetime to its own time, and has set `datedExpiryBit`. The brokers' times can differ, so the
+ * receiver gets the time that is left. `nowMs`: the sending broker's time.
+ */
 export function withTimeLeft(message: ForwardedMessage, nowMs: number): ForwardedMessage {
   const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
   return expiresAtMs === 0 ? message : { ...message, leftMs: Math.max(0, Math.ceil(expiresAtMs - nowMs)) };
 }
 
 /**
- * Dates the expiry of a received message with `datedExpiryBit` by this broker's time. Without `leftMs`, the expiry stays
- * another broker's time, and so loses the mark.
+ * Reverses `withTimeLeft` at the receiver, whose time is `nowMs`. Without `leftMs`, the expiry stays another broker's
+ * time, and so loses `datedExpiryBit`.
  */
 export function withLocalExpiry({ leftMs, ...message }: ForwardedMessage, nowMs: number): ForwardedMessage {
   if (leftMs === undefined) return { ...message, envelope: message.envelope & ~datedExpiryBit };
@@ -148,8 +152,8 @@ export function withLocalExpiry({ leftMs, ...message }: ForwardedMessage, nowMs:
 
 /**
  * Removes the expiry time of a received dead letter, which must not expire again. A message for a dead letter queue
- * counts as one even if the sender has not marked it. Such a queue has a default name for dead letters, or its *policy*
- * (its configured rules) names the queue itself as its dead letter queue.
+ * counts as one even if the sending broker has not marked it. Such a queue has a default name for dead letters, or its
+ * *policy* (its configured rules) names the queue itself as its dead letter queue.
  */
 export function withoutOldExpiry(
   message: ForwardedMessage,

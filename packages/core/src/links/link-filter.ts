@@ -1,6 +1,9 @@
 import { aliasTargetOf, allTopics, defaultHost, hostOf, inHost, isTemporary, plainName } from '@lockstep/kernel';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 
+/** The pattern that matches queues and topics alike. */
+const allDestinations = '>';
+
 export interface LinkFilterOptions {
   /**
    * Patterns of destinations that may use the link; empty: all. Temporary destinations need not be included, because
@@ -49,7 +52,8 @@ export class LinkFilter {
   /**
    * The plain names and patterns within `destination` whose messages all pass. A pattern is left out if some of its
    * destinations are excluded, or if it only partly overlaps with an included pattern, because no name or pattern
-   * describes the rest.
+   * describes the rest. The filter must be of the default host, like that of a bridge, so that plain names are
+   * canonical.
    */
   passingParts(destination: string): readonly string[] {
     if (!hasWildcard(destination)) return this.passes(destination) ? [destination] : [];
@@ -62,18 +66,18 @@ export class LinkFilter {
   }
 
   /**
-   * Returns the topics and patterns of topics, without the mark of a host, in which `other` stops a topic that this
-   * filter passes.
+   * Compares this filter with its replacement. Returns the plain topics and patterns of topics that pass this filter,
+   * and that `next` stops in whole or in part.
    */
-  findStoppedTopics(other: LinkFilter): readonly string[] {
-    const isOfTopics = (text: string): boolean => DestinationPattern.parse(allTopics)!.overlaps(text);
-    const passes = (text: string): boolean => isOfTopics(text) && this.passes(inHost(this.host, text));
-    const isIncluded = (text: string): boolean =>
-      other.#include.length === 0 || other.#include.some((pattern) => pattern.covers(text));
+  findStoppedTopics(next: LinkFilter): readonly string[] {
+    const isStillIncluded = (text: string): boolean =>
+      next.#include.length === 0 || next.#include.some((pattern) => pattern.covers(text));
     const included = this.#include.length === 0 ? [allTopics] : this.options.include;
-    return [...included.filter((text) => !isIncluded(text)), ...other.options.exclude]
-      .map((text) => (text === '>' ? allTopics : text))
-      .filter(passes);
+    const stopped = [...included.filter((text) => !isStillIncluded(text)), ...next.options.exclude];
+    const anyTopic = DestinationPattern.parse(allTopics)!;
+    return stopped
+      .map((text) => (text === allDestinations ? allTopics : text))
+      .filter((text) => anyTopic.overlaps(text) && this.passes(inHost(this.host, text)));
   }
 
   /** `A::A` is another name for the messages of `A`, so a pattern that excludes `A` excludes `A::A` too. */

@@ -41,7 +41,7 @@ interface Graph {
   /** The links, by the broker to which they lead. */
   readonly into: Map<string, Edge[]>;
   /** Brokers that appear as the peer of a link, but whose own links are unknown. They may have links to any broker. */
-  readonly unknown: Set<string>;
+  readonly brokersWithoutList: Set<string>;
   /** Results of `allLinksTo`. */
   readonly linksByBroker: Map<string, readonly string[]>;
   hasFilters: boolean;
@@ -88,20 +88,27 @@ export class NetworkLinks {
 
   /** Adds, replaces or deletes a list. Returns false if nothing has changed. */
   set(list: LinkList): boolean {
-    const known = this.#lists.get(linkListKeyOf(list));
-    const isGone = list.kind === 'own' && list.exits.length === 0;
-    if (isGone ? known === undefined : JSON.stringify(known) === JSON.stringify(list)) return false;
+    const key = linkListKeyOf(list);
+    const isDeletion = list.kind === 'own' && list.exits.length === 0;
+    if (isDeletion) {
+      if (!this.#lists.delete(key)) return false;
+      this.#deleteUnreached();
+    } else {
+      if (JSON.stringify(this.#lists.get(key)) === JSON.stringify(list)) return false;
+      this.#lists.set(key, list);
+    }
     this.version++;
     this.#graphs.clear();
-    this.#lists.set(linkListKeyOf(list), list);
-    if (!isGone) return true;
-    // One of this broker's links is gone. Only the lists of the brokers that the remaining links reach are kept.
-    const reached = new Set(this.own.filter(({ exits }) => exits.length > 0));
+    return true;
+  }
+
+  /** Deletes the lists of the brokers to which no link of this broker leads, directly or through others. */
+  #deleteUnreached(): void {
+    const reached = new Set(this.own);
     // The loop also visits the lists that it adds.
     for (const { host, exits } of reached)
       for (const next of exits.map(({ peer }) => this.ofBroker(peer, host))) if (next !== undefined) reached.add(next);
-    for (const [key, one] of this.#lists) if (!reached.has(one)) this.#lists.delete(key);
-    return true;
+    for (const [key, list] of this.#lists) if (!reached.has(list)) this.#lists.delete(key);
   }
 
   /**
@@ -130,12 +137,14 @@ export class NetworkLinks {
   admits(destination: string, path: readonly string[]): boolean {
     if (path.length === 1) return true;
     const { into, hasFilters } = this.#graphOf(hostOf(destination));
-    // The hop from `path[i - 1]` to `to` passes if no link is known for it. That is always so for `i` 0.
-    const passesTo = (to: string, i: number): boolean => {
-      const edges = into.get(to)?.filter(({ from }) => from.kind !== 'own' && from.name === path[i - 1]) ?? [];
-      return edges.length === 0 || edges.some(({ filter }) => filter.passes(destination));
-    };
-    return !hasFilters || path.every(passesTo);
+    if (!hasFilters) return true;
+    for (let hop = 1; hop < path.length; hop++) {
+      const sender = path[hop - 1];
+      const edges = into.get(path[hop]!)?.filter(({ from }) => from.kind !== 'own' && from.name === sender) ?? [];
+      const isStopped = edges.length > 0 && !edges.some(({ filter }) => filter.passes(destination));
+      if (isStopped) return false;
+    }
+    return true;
   }
 
   /**
@@ -144,16 +153,15 @@ export class NetworkLinks {
    * counts only if there is no other way.
    */
   linksTo(destination: string, broker: string, passed: readonly string[]): readonly string[] {
-    const { into, unknown } = this.#graphOf(hostOf(destination));
-    const onward = findLinks(into, broker, unknown, ({ from, filter }) =>
-      from.kind !== 'own' && passed.includes(from.name) ? false : filter.passes(destination),
-    );
+    const { into, brokersWithoutList } = this.#graphOf(hostOf(destination));
+    const admits = ({ filter }: Edge): boolean => filter.passes(destination);
+    const leavesPassedBroker = ({ from }: Edge): boolean => from.kind !== 'own' && passed.includes(from.name);
+    const onward = findLinks(into, broker, brokersWithoutList, (edge) => !leavesPassedBroker(edge) && admits(edge));
+    if (onward.length > 0 || passed.length === 0) return onward;
     // The second search allows ways back through brokers that the message has passed. It uses only known links, and
     // does not assume that a broker with unknown links leads to `broker`. A passed broker knows its own neighbours
     // better than this one does, so the message must not go back on a guess.
-    return onward.length > 0 || passed.length === 0
-      ? onward
-      : findLinks(into, broker, [], ({ filter }) => filter.passes(destination));
+    return findLinks(into, broker, [], admits);
   }
 
   /**
@@ -165,21 +173,28 @@ export class NetworkLinks {
     const host = hostOf(destination);
     const { into, hasFilters } = this.#graphOf(host);
     if (!hasFilters || this.allLinksTo(broker, host).length === 0) return false;
-    const silent = [...into.keys()].filter((name) => this.ofBroker(name, host)?.kind !== 'announced');
-    return findLinks(into, broker, [...silent, ...doubtful], ({ filter }) => filter.passes(destination)).length === 0;
+    const unannounced = [...into.keys()].filter((name) => this.ofBroker(name, host)?.kind !== 'announced');
+    return (
+      findLinks(into, broker, [...unannounced, ...doubtful], ({ filter }) => filter.passes(destination)).length === 0
+    );
   }
 
   /** Like `linksTo`, as if there were no filters. */
   allLinksTo(broker: string, host: string): readonly string[] {
-    const { into, unknown, linksByBroker } = this.#graphOf(host);
-    if (!linksByBroker.has(broker)) linksByBroker.set(broker, findLinks(into, broker, unknown));
+    const { into, brokersWithoutList, linksByBroker } = this.#graphOf(host);
+    if (!linksByBroker.has(broker)) linksByBroker.set(broker, findLinks(into, broker, brokersWithoutList));
     return linksByBroker.get(broker)!;
   }
 
   #graphOf(host: string): Graph {
     const known = this.#graphs.get(host);
     if (known !== undefined) return known;
-    const graph: Graph = { into: new Map(), unknown: new Set(), linksByBroker: new Map(), hasFilters: false };
+    const graph: Graph = {
+      into: new Map(),
+      brokersWithoutList: new Set(),
+      linksByBroker: new Map(),
+      hasFilters: false,
+    };
     this.#graphs.set(host, graph);
     for (const from of this.#lists.values())
       for (const { peer, filter, ttl } of from.host === host ? from.exits : []) {
@@ -188,7 +203,7 @@ export class NetworkLinks {
         // broker passes a route on only if one more hop is allowed.
         const hopsMax = from.kind === 'own' ? ttl : ttl - 1;
         graph.into.get(peer)!.push({ from, filter: new LinkFilter(filter, host), hopsMax });
-        if (this.ofBroker(peer, host) === undefined) graph.unknown.add(peer);
+        if (this.ofBroker(peer, host) === undefined) graph.brokersWithoutList.add(peer);
         graph.hasFilters ||= filter.include.length + filter.exclude.length > 0;
       }
     return graph;
@@ -197,23 +212,24 @@ export class NetworkLinks {
 
 /**
  * Returns this broker's links that lead to `broker` over open edges, the shortest way first. The search runs backwards
- * from `broker`. The brokers in `near` are assumed to be one hop away from it.
+ * from `broker`. The brokers in `assumedNeighbours` are assumed to be one hop away from it.
  */
 function findLinks(
   into: Graph['into'],
   broker: string,
-  near: Iterable<string>,
+  assumedNeighbours: Iterable<string>,
   isOpen: (edge: Edge) => boolean = () => true,
 ): readonly string[] {
   const distances = new Map([[broker, 0]]);
-  for (const one of near) if (one !== broker) distances.set(one, 1);
+  for (const one of assumedNeighbours) if (one !== broker) distances.set(one, 1);
   const links: string[] = [];
   // The loop also visits the brokers that it adds, so it searches breadth first.
   for (const [to, hops] of distances)
     for (const edge of into.get(to) ?? []) {
       const { kind, name } = edge.from;
-      // Skips an edge if the way would be too long, if the search has already reached its broker, or if it is closed.
-      if (hops >= edge.hopsMax || (kind !== 'own' && distances.has(name)) || !isOpen(edge)) continue;
+      const isTooLong = hops >= edge.hopsMax;
+      const isVisited = kind !== 'own' && distances.has(name);
+      if (isTooLong || isVisited || !isOpen(edge)) continue;
       if (kind === 'own') links.push(name);
       else distances.set(name, hops + 1);
     }
