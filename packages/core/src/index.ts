@@ -316,6 +316,7 @@ export type { LocalBroker } from './master/links/local-broker.ts';
 export type { OversizedMessages } from './master/links/queues/refused-messages.ts';
 export type {
   ChosenLinkCredit,
+  LinkChoice,
   OfferedMessage,
   QueueOnLink,
   RemoteConsumer,
@@ -326,3 +327,4 @@ export { CarriedTopics, gapTopicsMax } from './master/links/topics/missed-topics
 export type { BrokerGap, Gap, MissedTopics } from './master/links/topics/missed-topics.ts';
 export type { UnstoredMessage, UnstoredMessages } from './master/links/topics/unstored-messages.ts';
 export type { LinkOverflow } from './master/links/transfers/link-overflows.ts';
+export { recordNotRead, recordUnreadable } from './master/messages/master-record-reader.ts';

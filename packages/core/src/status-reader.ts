@@ -255,7 +255,7 @@ export class StatusReader {
         bound: null,
       };
     }
-    for (const { copy, link, broker } of links.boundCopies()) {
+    for (const { copy, link, broker } of links.boundQueueMessages()) {
       if (copy.position !== id || (inQueue ?? copy.destination) !== copy.destination) continue;
       const holder = { state: 'bound', consumer: null, sinceMs: null } as const;
       const lostConnections = lostConnectionsIn(copy.place?.counts ?? 0);

@@ -8,18 +8,21 @@ import type { MasterPorts } from '../master-ports.ts';
 import { settlementWaitMs } from '../proposer.ts';
 import { describeForward } from '../../state/links/forward-queues.ts';
 
-/**
- * The entries that get a `SeriesNote`. Those with `messages` bind them to a link (`bind`, `bindExclusive`,
- * `bindTopic`). Those with `refused` log the receiver's answer (`settleSeries`, `endSeries`).
- */
-type SeriesEntry = Extract<LinkEntry, { messages: unknown } | { refused: unknown }>;
+/** An entry that binds messages to a link. */
+type BindEntry = Extract<LinkEntry, { messages: unknown }>;
+/** An entry that logs the receiver's answer. */
+type AnswerEntry = Extract<LinkEntry, { refused: unknown }>;
+
+/** In a `SeriesNote`, these tell the repair to keep the origin and the numbers that it has. */
+const unknownOrigin = '';
+const unknownNumber = 0;
 
 /** What this master has proposed for a series. */
 interface SeriesProposals {
   /** The entries that bind messages and may not be applied yet, each with the number of its messages. */
-  readonly binds: Fifo<{ readonly position: number; readonly messages: number }>;
-  /** The sum of the messages in `binds`. */
-  messages: number;
+  readonly binds: Fifo<{ readonly position: number; readonly messageCount: number }>;
+  /** The sum over `binds`. */
+  messageCount: number;
   /** The highest number that may have been settled as refused. */
   lastRefused: number;
 }
@@ -30,8 +33,8 @@ interface SeriesProposals {
  * A link's messages have consecutive numbers, its *series*. An entry *binds* a message to the next number, and a later
  * one *settles* it with the receiver's answer. So a message's number depends on all earlier entries. If one of those is
  * lost, later messages would get other numbers than they were sent with, and a confirmation would delete the wrong one.
- * Each `SeriesEntry` therefore ends with a `SeriesNote`, from which the repair (`LinkRecovery`) restores the numbers.
- * The note describes the series after all earlier entries, including those in flight:
+ * Each entry that binds or settles therefore ends with a `SeriesNote`, from which the repair (`LinkRecovery`) restores
+ * the numbers. The note describes the series after all earlier entries, including those in flight:
  *
  * - `last` is the last number that they assign. For example, the applied series ends at 6, and an entry in flight binds
  *   two messages. The next note has 8, so its entry's first message is 9 even if that entry in flight is lost.
@@ -58,10 +61,30 @@ export class LinkProposer {
    * accepts nothing now.
    */
   propose(entry: LinkEntry): boolean {
-    if (!this.#propose(entry)) return false;
-    // Only the entries that open a series or bind messages have `link`. `position` is that of the last proposal.
-    if ('link' in entry) this.#lastChanges.set(entry.link, this.#ports.proposer.position);
-    return true;
+    switch (entry.type) {
+      case 'openSeries':
+        return this.#noteSeriesChange(entry.link, this.#proposePlain(entry));
+      case 'bind':
+      case 'bindExclusive':
+      case 'bindTopic':
+        return this.#noteSeriesChange(entry.link, this.#proposeNoted(entry, entry.link));
+      case 'settleSeries':
+      case 'endSeries':
+        return this.#proposeNoted(entry, entry.series.link);
+      case 'interests':
+      case 'route':
+        return this.#proposeTwice(entry);
+      case 'setIncarnation':
+      case 'reroute':
+      case 'beginReceived':
+      case 'endReceived':
+      case 'beginForwardQueues':
+      case 'founding':
+      case 'keepOwners':
+      case 'forgetOwners':
+      case 'untoldGap':
+        return this.#proposePlain(entry);
+    }
   }
 
   /** True while an entry that opens the link's series, or binds messages to it, is in flight. */
@@ -72,18 +95,27 @@ export class LinkProposer {
   /** Counts the messages whose binding to the link is in flight. */
   countBinding(link: string): number {
     const series = this.#ports.state.links.bound.get(link)?.series;
-    return series === undefined ? 0 : this.#proposalsFor(series).messages;
+    return series === undefined ? 0 : this.#proposalsFor(series).messageCount;
   }
 
-  #propose(entry: LinkEntry): boolean {
-    // The next two cases are the two kinds of `SeriesEntry`.
-    if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
-    if ('refused' in entry) return this.#proposeNoted(entry, entry.series.link);
+  /** Returns `isProposed`. */
+  #noteSeriesChange(link: string, isProposed: boolean): boolean {
+    // `position` is that of the last proposal.
+    if (isProposed) this.#lastChanges.set(link, this.#ports.proposer.position);
+    return isProposed;
+  }
+
+  #proposePlain(entry: LinkEntry): boolean {
+    return this.#ports.proposer.propose([linkCommand(entry)]) !== null;
+  }
+
+  /**
+   * For the entries that decide which brokers get all later topic messages, which a repair must not lose. The second
+   * copy has no effect in an intact log.
+   */
+  #proposeTwice(entry: LinkEntry): boolean {
     const command = linkCommand(entry);
-    // These entries decide which brokers get all later topic messages, so a repair must not lose them. The second copy
-    // has no effect in an intact log.
-    const isRepeated = entry.type === 'interests' || entry.type === 'route';
-    return this.#ports.proposer.propose(isRepeated ? [command, command] : [command]) !== null;
+    return this.#ports.proposer.propose([command, command]) !== null;
   }
 
   /**
@@ -96,22 +128,22 @@ export class LinkProposer {
   proposeRenewal(incarnation: number): boolean {
     const { state, proposer } = this.#ports;
     const self = { ...state.links.self, incarnation };
-    const note = { series: { ...self, link: '', opened: 0 }, last: 0, lastRefused: 0, topics: [] };
-    const command = linkCommand({ type: 'setIncarnation', after: state.links.self.incarnation, self }, note);
+    const emptyNote = { series: { ...self, link: '', opened: 0 }, last: 0, lastRefused: 0, topics: [] };
+    const command = linkCommand({ type: 'setIncarnation', after: state.links.self.incarnation, self }, emptyNote);
     return proposer.propose([command]) !== null;
   }
 
   /** Proposes the entry with its `SeriesNote`, which describes the series as it is after all entries in flight. */
-  #proposeNoted(entry: SeriesEntry, link: string): boolean {
+  #proposeNoted(entry: BindEntry | AnswerEntry, link: string): boolean {
     const { state, proposer } = this.#ports;
     const series = state.links.bound.get(link)?.series;
     // The state has no series for the link, so there are no numbers that a note could repeat.
-    if (series === undefined) return proposer.propose([linkCommand(entry)]) !== null;
+    if (series === undefined) return this.#proposePlain(entry);
     const proposed = this.#proposalsFor(series);
     const topics = entry.type === 'bindTopic' ? entry.messages.map((binding) => this.#numbersOf(binding)) : [];
     const note = {
       series: series.id,
-      last: series.last + proposed.messages,
+      last: series.last + proposed.messageCount,
       lastRefused: proposed.lastRefused,
       topics,
     };
@@ -121,10 +153,12 @@ export class LinkProposer {
     const mayWait = entry.type === 'settleSeries' && entry.refused.length === 0;
     const position = proposer.propose([linkCommand(entry, note)], mayWait ? settlementWaitMs : 0);
     if (position === null) return false;
-    if ('messages' in entry) {
-      proposed.binds.push({ position, messages: entry.messages.length });
-      proposed.messages += entry.messages.length;
-    } else for (const { number } of entry.refused) proposed.lastRefused = Math.max(proposed.lastRefused, number);
+    if (entry.type === 'settleSeries' || entry.type === 'endSeries') {
+      for (const { number } of entry.refused) proposed.lastRefused = Math.max(proposed.lastRefused, number);
+    } else {
+      proposed.binds.push({ position, messageCount: entry.messages.length });
+      proposed.messageCount += entry.messages.length;
+    }
     return true;
   }
 
@@ -134,22 +168,22 @@ export class LinkProposer {
     if (proposed === undefined) {
       // This master does not know which of the settled numbers an earlier master has settled as refused, so it assumes
       // that the last one was.
-      proposed = { binds: new Fifo(), messages: 0, lastRefused: series.settled };
+      proposed = { binds: new Fifo(), messageCount: 0, lastRefused: series.settled };
       this.#proposed.set(series, proposed);
     }
     while ((proposed.binds.peek()?.position ?? Infinity) <= this.#ports.state.applied)
-      proposed.messages -= proposed.binds.shift()!.messages;
+      proposed.messageCount -= proposed.binds.shift()!.messageCount;
     return proposed;
   }
 
   /**
    * Returns the *origin*, the broker that has numbered this topic message, and the numbers by which each receiving
-   * broker recognizes a repetition. If the *forward queues*, in which it waits for these brokers, lack the message, the
-   * origin is empty and the number 0. Both mean "unknown" to the repair, which then keeps the values that it has.
+   * broker recognizes a repetition. They are unknown if the *forward queues*, in which it waits for these brokers, lack
+   * the message.
    */
   #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
     const forward = describeForward(this.#ports.state, position, to);
-    const numbers = to.map((broker) => forward?.to.find(([name]) => name === broker)?.[1] ?? 0);
-    return { origin: forward?.origin ?? '', numbers };
+    const numbers = to.map((broker) => forward?.to.find(([name]) => name === broker)?.[1] ?? unknownNumber);
+    return { origin: forward?.origin ?? unknownOrigin, numbers };
   }
 }

@@ -17,8 +17,8 @@ export class LocalBrokerHolder {
   current: LocalBroker | null = null;
   readonly #context: MasterContext;
   readonly #steadyMs: () => number;
-  /** The position of the first entry after the proposals of the last one that was closed; 0: none was closed. */
-  #restartPosition = 0;
+  /** The position of the first entry after the proposals of the last one that was closed; null: none was closed. */
+  #restartPosition: number | null = null;
 
   /** `steadyMs`: see `Timekeeping.steadyMs`. */
   constructor(context: MasterContext, steadyMs: () => number) {
@@ -28,22 +28,29 @@ export class LocalBrokerHolder {
 
   /** Null: earlier entries are not all applied yet, so ask again in a later turn. */
   open(): LocalBroker | null {
-    const { starts, state, proposer } = this.#context;
+    const { starts, state } = this.#context;
     if (this.current?.isClosed === true) {
-      // This entry changes nothing, and only gives the new links a later `startPosition`. They put that position into
-      // their announcements, so that other brokers prefer these to those of the closed links.
-      const position = proposer.propose([linkCommand({ type: 'interests', changes: [] })]);
+      const position = this.#proposeEmptyEntry();
       if (position === null) return null;
       this.#restartPosition = position;
       this.current = null;
     }
-    const startPosition = this.#restartPosition || starts.startPosition;
+    // Null: the mastership has not proposed its first entry yet.
+    const startPosition = this.#restartPosition ?? starts.startPosition;
     if (startPosition === null || state.applied < startPosition) return null;
-    // The state records which messages it has received from other brokers. From an entry of the first master on, the
-    // keys of these records include the virtual host (`separatesHosts`). The keys must not change while a link is open,
-    // so the links wait for that entry.
+    // The state records the messages from other brokers under keys that include the virtual host, but only after an
+    // entry of the first master has turned that on. The keys must not change while a link is open.
     if (!state.links.separatesHosts) return null;
     return (this.current ??= new LocalBroker(this.#context, startPosition, this.#steadyMs));
+  }
+
+  /**
+   * Proposes an entry that changes nothing, and only gives the new links a later `startPosition`. They put that
+   * position into their announcements, so that other brokers prefer these to those of the closed links. Null: the log
+   * accepts nothing now.
+   */
+  #proposeEmptyEntry(): number | null {
+    return this.#context.proposer.propose([linkCommand({ type: 'interests', changes: [] })]);
   }
 
   handlePolicyChange(): void {

@@ -85,7 +85,7 @@ export class LocalBroker {
     this.now = now;
 
     // While it applies entries, the state notes here what the parts must react to.
-    const changes: LinkChanges = { late: [], missed: [], refused: [], topics: new Set() };
+    const changes: LinkChanges = { late: [], failedBindings: [], refusedMessages: [], topics: new Set() };
     state.links.changes = changes;
     state.temporaryQueues.onDropped = (queue) => countIfUnreachable(context, queue);
 

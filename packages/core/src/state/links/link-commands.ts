@@ -9,15 +9,15 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { BoundSeries } from '../../links/bound-series.ts';
 import type { ReleasedMessages } from '../../links/bound-series.ts';
-import type { DeliveryHistory, TopicCopy } from '../../links/forwarded-message.ts';
+import type { DeliveryHistory, ForwardingTarget, TopicCopy } from '../../links/forwarded-message.ts';
 import { setFounding } from '../../links/founding.ts';
 import { seriesWithoutHost } from '../../links/hosted-ids.ts';
 import { ReceivedSeries } from '../../links/received-series.ts';
-import type { TransferRefusal } from '../../links/received-series.ts';
+import type { SeriesProgress, TransferRefusal } from '../../links/received-series.ts';
 import { compareSeries, isRemovalSeries, receivedSeriesKey } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
-import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
+import { asRedelivered, isPlaceholder, LinkRecovery } from './link-recovery.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
 import { addForward, beginForwardQueues, countCopyLeft, findForward, takeForward } from './forward-queues.ts';
 import {
@@ -36,6 +36,8 @@ import type { Queue } from '../queues/queue.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
 type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
+/** The fields of a `takeOver` entry before its message. */
+type ReceivedHead = ReturnType<typeof readReceivedMessageHead>;
 
 /**
  * Applies the log's entries about links to other brokers, on every node. A link numbers its messages, and these numbers
@@ -97,33 +99,22 @@ export class LinkCommands {
       case 'openSeries':
         this.#openSeries(position, entry);
         break;
-      case 'settleSeries': {
-        const bound = this.#findBound(entry.series);
-        if (bound === undefined) break;
-        const upTo = Math.min(entry.upTo, bound.series.last);
-        this.#release(bound, () => bound.series.settle(upTo, entry.refused));
-        break;
-      }
-      case 'endSeries': {
-        // Like `settleSeries`, but the messages above `received` return too, and the link has no series afterwards.
-        const bound = this.#findBound(entry.series);
-        if (bound === undefined) break;
-        links.bound.delete(entry.series.link);
-        this.#release(bound, () => bound.series.end(entry.received, entry.refused), entry.isDoubtful);
-        break;
-      }
+      case 'settleSeries':
+        return this.#settleSeries(entry);
+      case 'endSeries':
+        return this.#endSeries(entry);
       case 'reroute':
         this.#reroute(entry.series);
         break;
       case 'beginReceived':
         // At the receiver: the sender's series replaces the earlier ones of its link.
-        this.#adoptProgress(entry.series);
-        this.#findReceived(entry.series).begin(entry.series);
+        this.#adoptFromOtherHost(entry.series);
+        this.#findOrAddReceived(entry.series).begin(entry.series);
         break;
       case 'endReceived':
         // At the receiver: it accepts no further number, so the sender can take the remaining messages back.
-        this.#adoptProgress(entry.series);
-        this.#findReceived(entry.series).end(entry.series);
+        this.#adoptFromOtherHost(entry.series);
+        this.#findOrAddReceived(entry.series).end(entry.series);
         break;
       case 'bind':
       case 'bindExclusive':
@@ -158,29 +149,22 @@ export class LinkCommands {
   /**
    * Applies a `takeOver` command, starting after its type. `read` reads its message. True: the message is new and goes
    * to local subscribers of a topic.
-   *
-   * The first case that fits applies:
-   *
-   * 1. The number is not the next one of an open series (`take`): the entry has no effect.
-   * 2. The entry has a refusal: only the number and the refusal are recorded.
-   * 3. Another product has delivered the message before (`fetchedId`): only the number is recorded, so that the bridge
-   *    acknowledges the message.
-   * 4. The message is a queue's: it is stored.
-   * 5. The message is a topic's or a reply: it is stored here if it is new, and relayed to the other brokers it names.
    */
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
     const headBytes = input.number();
     const headEnd = input.at + headBytes;
-    const routing = readReceivedMessageHead(input);
+    const head = readReceivedMessageHead(input);
     // `settled`: the sender has processed the answers up to this number, so their refusals can be forgotten.
-    const { series, number, settled, refusal } = routing;
-    const received = this.#findReceived(series);
+    const { series, number, settled, refusal } = head;
+    const received = this.#findOrAddReceived(series);
     // A lost entry may have had the previous numbers, so the first transfer after it may leave a gap.
     const followsLoss = this.#lost.lastPosition > (this.#lastTaken.get(received) ?? 0);
     if (followsLoss) received.skipTo(series, number);
+    // The entry has no effect unless the number is the next one of an open series.
     if (!received.take(series, number, settled, refusal)) return false;
     if (followsLoss) this.#lastTaken.set(received, position);
     if (refusal !== null) return false;
+
     const history = type === commandType.takeOverWithHistory ? readDeliveryHistory(input) : null;
     const fetchedId = input.at < headEnd ? input.text() : null;
     // Skips the type byte of the `enqueue` command that contains the message.
@@ -188,54 +172,65 @@ export class LinkCommands {
     const part = read();
     const { destination } = part;
     if (fetchedId !== null) {
-      // A topic's route lists its queues, which may differ between two deliveries.
+      // Another product may deliver a message twice. Only the number is then recorded, so that the bridge acknowledges
+      // the message. A topic's route lists its queues, which may differ between two deliveries.
       const sentTo = isTopic(destination) ? readRouteTopic(destination) : destination;
       const id = `${series.broker}\n${sentTo}\n${fetchedId}`;
-      if (!this.#state.duplicateIds.admitFetched(id, routing.arrivedMs)) return false;
+      if (!this.#state.duplicateIds.admitFetched(id, head.arrivedMs)) return false;
     }
+
     this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
-    // A queue's message is addressed to no broker.
-    if (routing.to.length === 0) {
-      this.#store(part, splitComposite(destination), null, history);
-      return false;
-    }
+    // A topic's message or a reply names the brokers that must get it, and a queue's message names none.
+    const isAddressed = head.to.length > 0;
+    if (isAddressed) return this.#storeAddressed(part, head, history);
+    this.#store(part, splitComposite(destination), null, history);
+    return false;
+  }
+
+  /**
+   * Stores a topic's message or a reply for this broker if it is new here, and returns whether it is. It also stores it
+   * for the further brokers that it names, even if it is a repetition: each broker checks its own number.
+   *
+   * Such a message can arrive twice, over different links. So its `origin`, the broker at which it was published,
+   * numbers it for each broker in `to`.
+   */
+  #storeAddressed(part: TransactionPart, head: ReceivedHead, history: Required<DeliveryHistory> | null): boolean {
+    const { destination } = part;
+    const { series, origin, path, to } = head;
     // A damaged log may have lost the entry that sets this broker's id. The repair then supplies the id.
     const self = this.#links.self.broker || this.recovery.broker;
-    // A topic message or a reply can arrive twice, over different links. So its `origin`, the broker at which it was
-    // published, numbers it for each broker in `to`. `mine` is the pair of this broker and its number, and `noteSeen`
-    // is false if that number has arrived before. `arrivedOver` decides which old numbers `noteSeen` remembers.
-    const mine = routing.to.find(([broker]) => broker === self);
-    const arrivedOver = `${receivedSeriesKey(series)} ${routing.path.join()}`;
-    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], arrivedOver);
-    // A message that names only this broker goes no further. A repetition is relayed too: each broker checks its own
-    // number.
-    const forward = routing.to.length === 1 && mine !== undefined ? null : this.#relay(part, routing, self);
+    const ownNumber = to.find(([broker]) => broker === self)?.[1];
+    const isForThisBroker = ownNumber !== undefined;
+    // This decides which old numbers `noteSeen` remembers.
+    const arrivedOver = `${receivedSeriesKey(series)} ${path.join()}`;
+    const isNew = isForThisBroker && this.#links.noteSeen(destination, origin, ownNumber, arrivedOver);
+    const endsHere = isForThisBroker && to.length === 1;
+    const forward = endsHere ? null : this.#copyForFurtherBrokers(part, head, self);
     // `boundQueues` are the queues here that collect the topic. They have nothing to do with binding to a link.
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
     this.#store(part, isNew ? queues : [], forward, history);
     return isNew;
   }
 
-  /**
-   * A received message may also be addressed to brokers behind this one. Returns the copy for them; null: none of them
-   * gets it. It leaves out the brokers whose forward queues the master has found full (`routedBrokers`), and those that
-   * the links' filters cut off (`isExcluded`). `routed.delete` lets a broker that is named twice pass only once.
-   */
-  #relay(
+  /** Returns the copy of a received message for the addressed brokers behind this one; null: none of them gets it. */
+  #copyForFurtherBrokers(
     { destination, position, size, attributes }: TransactionPart,
-    { origin, path, arrivedMs, to: all }: Pick<TopicCopy, 'origin' | 'path' | 'arrivedMs' | 'to'>,
+    { origin, path, arrivedMs, to: targets }: ReceivedHead,
     self: string,
   ): TopicCopy | null {
     const topic = readRouteTopic(destination);
-    const routed = new Set(
-      routedBrokers(
-        destination,
-        all.map(([broker]) => broker),
-      ),
-    );
-    const to = all.filter(
-      ([broker]) => broker !== self && routed.delete(broker) && !this.#links.isExcluded(topic, broker, path),
-    );
+    const addressed = targets.map(([broker]) => broker);
+    // `routedBrokers` leaves out the brokers whose forward queues the master has found full.
+    const remaining = new Set(routedBrokers(destination, addressed));
+    const to: ForwardingTarget[] = [];
+    for (const target of targets) {
+      const broker = target[0];
+      if (broker === self || !remaining.has(broker)) continue;
+      // A broker that is named twice gets the message once.
+      remaining.delete(broker);
+      const isCutOffByFilters = this.#links.isExcluded(topic, broker, path);
+      if (!isCutOffByFilters) to.push(target);
+    }
     const expiresAtMs = attributes?.expiresAtMs ?? 0;
     return to.length === 0 ? null : { topic, position, size, origin, path, arrivedMs, expiresAtMs, to };
   }
@@ -282,25 +277,25 @@ export class LinkCommands {
    * sender settles what has arrived and opens a new series. The original stays as it is, because the sender may be a
    * different broker that only states the same id.
    */
-  #adoptProgress(id: SeriesId): void {
+  #adoptFromOtherHost(id: SeriesId): void {
     const { received, separatesHosts } = this.#links;
     const own = received.get(receivedSeriesKey(id))?.progress.id;
-    if (!separatesHosts || (own !== undefined && compareSeries(own, id) >= 0)) return;
-    const key = receivedSeriesKey(seriesWithoutHost(id));
-    // The order of the map differs between replicas, so sorting makes all of them choose the same series.
-    const [latest] = Array.from(received.values(), ({ progress }) => progress)
-      .filter((one) => compareSeries(one.id, id) === 0 && receivedSeriesKey(seriesWithoutHost(one.id)) === key)
-      .sort(
-        (one, other) =>
-          other.received - one.received || (receivedSeriesKey(one.id) < receivedSeriesKey(other.id) ? -1 : 1),
-      );
-    if (latest !== undefined) this.#links.addReceived(new ReceivedSeries({ ...latest, id, ended: true }));
+    const isKnownUnderOwnKey = own !== undefined && compareSeries(own, id) >= 0;
+    if (!separatesHosts || isKnownUnderOwnKey) return;
+    const plainKey = receivedSeriesKey(seriesWithoutHost(id));
+    const isSameSeries = (other: SeriesId): boolean =>
+      compareSeries(other, id) === 0 && receivedSeriesKey(seriesWithoutHost(other)) === plainKey;
+    const [furthest] = this.#links
+      .receivedProgress()
+      .filter((progress) => isSameSeries(progress.id))
+      .sort(furthestFirst);
+    if (furthest !== undefined) this.#links.addReceived(new ReceivedSeries({ ...furthest, id, ended: true }));
   }
 
   /**
    * Returns this broker's progress on the sender's link, which may be in another series. Creates it if there is none.
    */
-  #findReceived(id: SeriesId): ReceivedSeries {
+  #findOrAddReceived(id: SeriesId): ReceivedSeries {
     const known = this.#links.received.get(receivedSeriesKey(id));
     if (known !== undefined) return known;
     const received = ReceivedSeries.begin(id);
@@ -334,7 +329,7 @@ export class LinkCommands {
         series.bind(this.#removeForLink(queue, creditKey));
       } else {
         if (isThere) queue.listener?.onUnchanged();
-        this.#links.changes?.missed.push({ link, creditKey });
+        this.#links.changes?.failedBindings.push({ link, creditKey });
       }
     }
   }
@@ -368,7 +363,7 @@ export class LinkCommands {
         series!.bind({ destination, creditKey: null, position: forward.position, size, place: null, forward });
         continue;
       }
-      changes?.missed.push({ link, creditKey: null });
+      changes?.failedBindings.push({ link, creditKey: null });
       for (const queue of to.flatMap((broker) => findForward(this.#state, broker, position) ?? [])) {
         queue.listener?.onUnchanged();
         changes?.late.push({ queue: queue.name, position, isOversized: false });
@@ -382,36 +377,63 @@ export class LinkCommands {
     return id?.broker === broker && id.incarnation === incarnation && id.opened === opened ? bound : undefined;
   }
 
-  /**
-   * Runs `settle`, and deletes or returns the messages that it releases. A rerouted topic copy is not returned, because
-   * `#reroute` has already put it back into its forward queues.
-   *
-   * `isDoubtful`: the receiver may have delivered messages for which it has not answered, so these count as
-   * redelivered. A topic copy has no field for that mark, so `doubtfulThrough` marks all copies up to its position.
-   *
-   * `stored` has the messages that the receiver has stored, and `back` the others. `sentHistory`, by which operators
-   * trace a message, leaves out what was never sent: the placeholders of a repair (`isGap`), and the series by which
-   * old versions deleted messages (`isRemovalSeries`).
-   *
-   * Each message gives up its reference here, except a queue's message in `back`: `#putBack` takes that one over.
-   */
-  #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
-    const rerouted = new Set<BoundCopy>();
-    for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
-    const { gone: stored, back } = settle();
+  #settleSeries({ series: id, upTo, refused }: Entry<'settleSeries'>): void {
+    const bound = this.#findBound(id);
+    if (bound === undefined) return;
+    const { series } = bound;
+    const rerouted = findRerouted(bound);
+    const { gone, back } = series.settle(Math.min(upTo, series.last), refused);
+    this.#deleteForwarded(series, gone, rerouted);
+    this.#takeBack(series, back, rerouted, false);
+  }
+
+  /** Like `#settleSeries`, but the messages above `received` return too, and the link has no series afterwards. */
+  #endSeries({ series: id, received, refused, isDoubtful = false }: Entry<'endSeries'>): void {
+    const bound = this.#findBound(id);
+    if (bound === undefined) return;
+    const { series } = bound;
+    this.#links.bound.delete(id.link);
+    const rerouted = findRerouted(bound);
+    const { gone, back } = series.end(received, refused);
+    this.#deleteForwarded(series, gone, rerouted);
+    this.#takeBack(series, back, rerouted, isDoubtful);
+  }
+
+  /** Deletes the messages that the receiver has stored. A rerouted copy still counts in its forward queues. */
+  #deleteForwarded(
+    series: BoundSeries<BoundCopy>,
+    stored: ReleasedMessages<BoundCopy>['gone'],
+    rerouted: ReadonlySet<BoundCopy>,
+  ): void {
     const transfer = { series: series.id, broker: series.peer.broker };
     for (const { item, number } of stored) {
       if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
       else if (!rerouted.has(item)) countCopyLeft(this.#state, item.forward!, 'forwarded');
-      if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.note(transfer, number, item.position);
+      // Old versions deleted messages by binding them to a *removal series*, and a repair binds placeholders.
+      const wasSent = !isRemovalSeries(series.id) && !isPlaceholder(item);
+      if (wasSent) this.#links.sentHistory.note(transfer, number, item.position);
       this.#state.messages.releaseShared(item.position, item.size);
     }
-    for (const { item, reason } of back) {
+  }
+
+  /**
+   * Returns the messages that the receiver has not stored. A rerouted copy is back in its forward queues already.
+   * `isDoubtful`: the receiver may have delivered messages for which it has not answered, so these count as
+   * redelivered.
+   */
+  #takeBack(
+    series: BoundSeries<BoundCopy>,
+    returning: ReleasedMessages<BoundCopy>['back'],
+    rerouted: ReadonlySet<BoundCopy>,
+    isDoubtful: boolean,
+  ): void {
+    for (const { item, reason } of returning) {
       // The reason is null if there was no answer.
       const mayBeDelivered = isDoubtful && reason === null;
       if (item.place !== null) {
         this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason, series.peer.broker);
       } else {
+        // A topic copy has no field for the mark, so `doubtfulThrough` marks all copies up to its position.
         if (mayBeDelivered) this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
         if (!rerouted.has(item)) this.#returnTopicCopy(item, reason);
         this.#state.messages.releaseShared(item.position, item.size);
@@ -444,7 +466,7 @@ export class LinkCommands {
     }
     const counted = reason === 'message' ? withDeliveries(counts, deliveriesIn(counts) + 1) : counts;
     this.#state.copies.enqueue({ destination, position, size, place: { priority, counts: counted, traits } });
-    if (reason === 'message') this.#links.changes?.refused.push({ queue: destination, position, broker });
+    if (reason === 'message') this.#links.changes?.refusedMessages.push({ queue: destination, position, broker });
     return undefined;
   }
 
@@ -462,4 +484,16 @@ export class LinkCommands {
     }
     bound.reroutedUpTo = series.last;
   }
+}
+
+/** Returns the bound messages up to `reroutedUpTo`. Call it before the series settles them. */
+function findRerouted({ series, reroutedUpTo }: BoundLink): ReadonlySet<BoundCopy> {
+  const rerouted = new Set<BoundCopy>();
+  for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
+  return rerouted;
+}
+
+/** The order of the received series differs between replicas, so their keys decide between equals. */
+function furthestFirst(one: SeriesProgress, other: SeriesProgress): number {
+  return other.received - one.received || (receivedSeriesKey(one.id) < receivedSeriesKey(other.id) ? -1 : 1);
 }

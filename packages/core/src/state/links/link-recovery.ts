@@ -34,13 +34,15 @@ type BindEntry = Extract<LinkEntry, { messages: unknown }>;
 type AnswerEntry = Extract<LinkEntry, { refused: unknown }>;
 type SharedRecord = Pick<BoundCopy, 'position' | 'size'>;
 
+/** The receiver of a series whose `openSeries` is lost. */
+const unknownPeer = { broker: '', incarnation: 0 };
 const noFurtherLosses: LogLosses = { isEndLost: false, records: new Set() };
 
 /**
  * True for a placeholder that fills the number of a lost message in a series. It has the form of a topic copy for no
  * broker, and is never sent.
  */
-export function isGap({ forward }: BoundCopy): boolean {
+export function isPlaceholder({ forward }: BoundCopy): boolean {
   return forward?.to.length === 0;
 }
 
@@ -57,8 +59,8 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
  *
  * Invariant: each message keeps the number with which it was sent, because the receiver confirms messages by number.
  * For example, a lost entry has bound message A as number 7, and the next entry binds B as 8. If B became 7, the
- * receiver's confirmation of A would delete B. So 7 is filled with a gap (`isGap`), and B keeps 8. A is still in its
- * queue, and `finish` marks it as redelivered.
+ * receiver's confirmation of A would delete B. So 7 is filled with a placeholder (`isPlaceholder`), and B keeps 8. A is
+ * still in its queue, and `finish` marks it as redelivered.
  *
  * The repair calls `lose` for each lost entry, `apply` for each later entry about links, and `finish` at the end. Where
  * the outcome of a message is unknown, it is sent again rather than lost.
@@ -76,7 +78,7 @@ export class LinkRecovery {
   /** The broker's id from its data directory. The state may lack the id, because the entry that sets it may be lost. */
   broker = '';
   readonly #state: ReplicatedState;
-  readonly #apply: (entry: LinkEntry) => void;
+  readonly #applyIntact: (entry: LinkEntry) => void;
   #isActive = false;
   /** An entry about links has followed the first loss. */
   #hasLinkEntries = false;
@@ -85,15 +87,15 @@ export class LinkRecovery {
    * `#bind` could not number. Older messages may have been sent, so `finish` marks them. A position is removed when a
    * later entry binds it, which shows that the lost entry was a message.
    */
-  readonly #unknown = new Set<number>();
+  readonly #doubtfulEntries = new Set<number>();
   /** By link: the log position at which its last ended series was opened. A late note must not restore that series. */
-  readonly #ended = new Map<string, number>();
+  readonly #lastEndedSeries = new Map<string, number>();
   readonly #unforwarded = new Set<number>();
 
-  /** `apply` applies an entry as in an intact log. */
-  constructor(state: ReplicatedState, apply: (entry: LinkEntry) => void) {
+  /** `applyIntact` applies an entry as in an intact log. */
+  constructor(state: ReplicatedState, applyIntact: (entry: LinkEntry) => void) {
     this.#state = state;
-    this.#apply = apply;
+    this.#applyIntact = applyIntact;
   }
 
   /** True if entries about links must go to `apply`. */
@@ -103,7 +105,7 @@ export class LinkRecovery {
 
   /** True if the links must not continue without `finish`. */
   get isUnfinished(): boolean {
-    return this.#isActive && (this.#hasLinkEntries || this.#state.links.hasLinked);
+    return this.#isActive && this.#involvesLinks;
   }
 
   /**
@@ -133,7 +135,7 @@ export class LinkRecovery {
   /** The entry at that position is lost. */
   lose(position: number): void {
     this.#isActive = true;
-    this.#unknown.add(position);
+    this.#doubtfulEntries.add(position);
     // The lost entry may have been a topic message that used up a number for any broker. Later topic messages therefore
     // get numbers above all ordinary ones, so that no receiver takes them for repetitions.
     this.#state.links.numberOffset = renumberedFrom;
@@ -142,30 +144,33 @@ export class LinkRecovery {
   /**
    * Applies an entry after a loss. Most entries first restore the series of their note. They then bind, settle, or are
    * applied as in an intact log.
-   *
-   * A `setIncarnation` that replaces the present incarnation (`after`) sets the identity instead. It also finishes the
-   * recovery if it shows that the later entries do not depend on the lost ones:
-   *
-   * - The broker's first identity (`after` is 0) finishes it, because no link has run before.
-   * - A later incarnation of the same id, without a note, finishes it. A master has found the repair unfinished, and
-   *   has written this entry in order to finish it before its links begin.
-   * - One with a note, or with another id, does not. Its master only needed a new identity, and the effects of the lost
-   *   entries are still unknown.
    */
   apply(entry: LinkEntry, note: SeriesNote | null): void {
-    const { links } = this.#state;
-    if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
-      const endsRecovery = note === null && (entry.after === 0 || entry.self.broker === links.self.broker);
-      // The time 0 has no effect, because the entry replaces the incarnation that `finish` derives from it. Only the
-      // repair knows the `LogLosses`, and passes them to its own call of `finish` after the last entry.
-      if (endsRecovery) this.finish(0, noFurtherLosses);
-      return links.setIdentity(entry.self);
-    }
+    const isNewIdentity = entry.type === 'setIncarnation' && entry.after === this.#state.links.self.incarnation;
+    if (isNewIdentity) return this.#setIdentity(entry, note);
     this.#hasLinkEntries = true;
     if (note !== null) this.#restoreSeries(note.series);
     if ('messages' in entry) this.#bind(entry, note);
     else if ('refused' in entry) this.#settle(entry, note);
-    else this.#apply(entry);
+    else this.#applyIntact(entry);
+  }
+
+  /**
+   * Sets the identity, and finishes the recovery if the entry shows that later ones do not depend on the lost ones. An
+   * entry with a note, or with another id, does not: its master only needed a new identity.
+   */
+  #setIdentity({ after, self }: Extract<LinkEntry, { type: 'setIncarnation' }>, note: SeriesNote | null): void {
+    const { links } = this.#state;
+    // No link has run before the broker's first identity.
+    const isFirst = after === 0;
+    // A master has found the repair unfinished, and has written this entry to finish it before its links begin.
+    const isSameBroker = self.broker === links.self.broker;
+    if (note === null && (isFirst || isSameBroker)) {
+      // Only the repair knows the `LogLosses`, and passes them to its own call of `finish` after the last entry.
+      if (this.#involvesLinks) this.#handleLosses(noFurtherLosses);
+      this.#deactivate();
+    }
+    links.setIdentity(self);
   }
 
   /**
@@ -173,31 +178,45 @@ export class LinkRecovery {
    * already. Those brokers have also seen numbers that the repaired state would assign again, so this broker takes a
    * later incarnation.
    */
-  finish(nowMs: number, { isEndLost, records, messages, mayBeCopy }: LogLosses): void {
-    const { links, applied } = this.#state;
-    for (const position of messages ?? []) this.#unknown.delete(position);
-    if (links.hasLinked || this.#hasLinkEntries) {
-      // A lost entry can only have bound messages that are older than itself.
-      let lastUnknown = isEndLost ? applied + 1 : 0;
-      for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
-      // `isTopicBacklog` exempts the queues that keep a topic's messages for subscribers here.
-      this.#markQueued(lastUnknown, isTopicBacklog);
-      // A receiver normally recognizes a repeated topic message by its number, but not if the receiver was restored
-      // too. So the topic messages up to `doubtfulThrough` leave as redelivered. That position can be stored only from
-      // *feature level* 6 on, a version of the formats that all nodes of the cluster must support. The same level
-      // gives streams an origin, so `hasOrigin` serves as the test for it.
-      if (this.#state.messages.streams.hasOrigin)
-        links.doubtfulThrough = Math.max(links.doubtfulThrough, lastUnknown - 1);
-      for (const link of links.bound.keys()) {
-        this.#dropCopies(link, records);
-        if (lastUnknown > 0) this.#markBound(link, Infinity);
-      }
-      for (const position of records) this.#dropForward(position);
+  finish(nowMs: number, losses: LogLosses): void {
+    const { links } = this.#state;
+    if (this.#involvesLinks) {
+      this.#handleLosses(losses);
       const { broker, incarnation } = links.self;
       links.setIdentity({ broker, incarnation: nextIncarnation(incarnation, nowMs) });
-      if (mayBeCopy === true) this.#renumberOwn();
+      if (losses.mayBeCopy === true) this.#renumberOwnMessages();
     }
     this.#deactivate();
+  }
+
+  get #involvesLinks(): boolean {
+    return this.#hasLinkEntries || this.#state.links.hasLinked;
+  }
+
+  /** Marks the messages that a doubtful entry may have sent, and drops those whose records are missing. */
+  #handleLosses(losses: LogLosses): void {
+    const { links, messages } = this.#state;
+    // An entry can only have bound messages that are older than itself.
+    const lastDoubtful = this.#findLastDoubtfulEntry(losses);
+    // `isTopicBacklog` exempts the queues that keep a topic's messages for subscribers here.
+    this.#markQueued(lastDoubtful, isTopicBacklog);
+    // A receiver normally recognizes a repeated topic message by its number, but not if the receiver was restored too.
+    // So the topic messages up to `doubtfulThrough` leave as redelivered. That position can be stored only from
+    // *feature level* 6 on, a version of the formats that all nodes must support. That level gives streams an origin.
+    const hasFeatureLevel6 = messages.streams.hasOrigin;
+    if (hasFeatureLevel6) links.doubtfulThrough = Math.max(links.doubtfulThrough, lastDoubtful - 1);
+    for (const link of links.bound.keys()) {
+      this.#dropLostCopies(link, losses.records);
+      if (lastDoubtful > 0) this.#markBound(link, Infinity);
+    }
+    for (const position of losses.records) this.#dropLostForward(position);
+  }
+
+  /** Returns the position of the last entry that may have bound messages unnoticed; 0: there is none. */
+  #findLastDoubtfulEntry({ isEndLost, messages }: LogLosses): number {
+    let last = isEndLost ? this.#state.applied + 1 : 0;
+    for (const position of this.#doubtfulEntries) if (messages?.has(position) !== true) last = Math.max(last, position);
+    return last;
   }
 
   /**
@@ -224,7 +243,7 @@ export class LinkRecovery {
    * Numbers the waiting topic messages that were published here anew, under the new incarnation. A receiver would drop
    * them if the original has used their numbers. It may now get some twice, which `isRenumbered` marks.
    */
-  #renumberOwn(): void {
+  #renumberOwnMessages(): void {
     const { links, messages } = this.#state;
     links.numberOffset = renumberedFrom;
     for (const { position, topic, path, to } of listForwards(this.#state)) {
@@ -238,7 +257,7 @@ export class LinkRecovery {
 
   #deactivate(): void {
     this.#isActive = this.#hasLinkEntries = false;
-    this.#unknown.clear();
+    this.#doubtfulEntries.clear();
     this.#state.links.numberOffset = 0;
   }
 
@@ -250,13 +269,14 @@ export class LinkRecovery {
     const { links } = this.#state;
     if (id.incarnation > links.self.incarnation) links.setIdentity({ broker: id.broker, incarnation: id.incarnation });
     const known = links.bound.get(id.link)?.series;
-    if (id.opened <= (this.#ended.get(id.link) ?? 0) || (known !== undefined && compareSeries(id, known.id) <= 0))
-      return;
+    const hasEnded = id.opened <= (this.#lastEndedSeries.get(id.link) ?? 0);
+    const isNew = known === undefined || compareSeries(id, known.id) > 0;
+    if (hasEnded || !isNew) return;
     if (known !== undefined) {
       this.#markBound(id.link, Infinity);
-      this.#apply({ type: 'endSeries', series: known.id, received: known.settled, refused: [] });
+      this.#applyIntact({ type: 'endSeries', series: known.id, received: known.settled, refused: [] });
     }
-    const peer = known?.peer ?? { broker: '', incarnation: 0 };
+    const peer = known?.peer ?? unknownPeer;
     links.bound.set(id.link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
   }
 
@@ -265,53 +285,61 @@ export class LinkRecovery {
    * by which old versions deleted messages (`isRemovalSeries`).
    */
   #bind(entry: BindEntry, note: SeriesNote | null): void {
-    for (const { position } of entry.messages) this.#unknown.delete(position);
+    for (const { position } of entry.messages) this.#doubtfulEntries.delete(position);
     const { link } = entry;
     const series = this.#state.links.bound.get(link)?.series;
-    if (series === undefined || isRemovalSeries(series.id)) return this.#apply(entry);
+    if (series === undefined || isRemovalSeries(series.id)) return this.#applyIntact(entry);
     // An older version has written this entry without a note, so the numbers of its messages are unknown. The messages
-    // stay in their queues, and are sent again. The entry (`applied`) counts as unknown, so that `finish` marks them.
-    if (note === null && this.#unknown.size > 0) return void this.#unknown.add(this.#state.applied);
-    // `series.last` is above the note's `last` if too many gaps were made, and below it if a `bind` is lost.
+    // stay in their queues, and are sent again. The entry (`applied`) counts as doubtful, so that `finish` marks them.
+    if (note === null && this.#doubtfulEntries.size > 0) return void this.#doubtfulEntries.add(this.#state.applied);
+    // `series.last` is above the note's `last` if too many placeholders were made, and below it if a `bind` is lost.
     const last = note?.last ?? series.last;
-    if (series.last > last) this.#closeGaps(link, series.last - last);
+    if (series.last > last) this.#removePlaceholders(link, series.last - last);
     if (entry.type === 'bindTopic') {
       for (const [i, binding] of entry.messages.entries()) {
         const record = this.#restoreNumbers(binding, note?.topics[i]);
-        this.#bindAfter(last + i, record, { ...entry, messages: [binding] });
+        this.#bindAs(last + 1 + i, record, { ...entry, messages: [binding] });
       }
       return;
     }
     for (const [i, binding] of entry.messages.entries()) {
       const list = this.#state.queues.get(binding.queue)?.list;
       const record = list?.find(binding.position) === true ? { position: list.position, size: list.size } : null;
-      this.#bindAfter(last + i, record, { ...entry, messages: [binding] });
+      this.#bindAs(last + 1 + i, record, { ...entry, messages: [binding] });
     }
   }
 
   /**
-   * Removes the last `count` gaps. They were made for missing messages, but a later note shows that these messages
-   * never had numbers: they were already gone when their `bind` was applied.
+   * Removes the last `count` placeholders. They were made for missing messages, but a later note shows that these
+   * messages never had numbers: they were already gone when their `bind` was applied.
    */
-  #closeGaps(link: string, count: number): void {
+  #removePlaceholders(link: string, count: number): void {
     const { series } = this.#state.links.bound.get(link)!;
-    const gaps = new Set([...series.items()].filter(isGap).slice(-count));
-    for (const { position, size } of gaps) this.#state.messages.releaseShared(position, size);
-    const copies = [...series.items()].filter((copy) => !gaps.has(copy));
+    const placeholders = new Set([...series.items()].filter(isPlaceholder).slice(-count));
+    for (const { position, size } of placeholders) this.#state.messages.releaseShared(position, size);
+    const copies = [...series.items()].filter((copy) => !placeholders.has(copy));
     this.#replaceSeries(link, series.last - count - copies.length, copies);
   }
 
-  /** Binds one message with a number after `last`. `record` null: the message is missing, and leaves a gap. */
-  #bindAfter(last: number, record: SharedRecord | null, entry: BindEntry): void {
-    const { bound } = this.#state.links;
-    const { series } = bound.get(entry.link)!;
-    // Gaps fill the numbers up to `through`. An empty series needs none, because it can begin at any number.
-    const through = record === null ? last + 1 : last;
-    // The record that the gaps borrow. It exists whenever the series is not empty.
-    const shared = record ?? series.at(series.last);
-    if (series.size > 0) while (series.last < through) series.bind(this.#createGap(shared!));
-    else if (series.last < through) this.#replaceSeries(entry.link, through, []);
-    if (record !== null) this.#apply(entry);
+  /**
+   * Binds the entry's one message under that number. `record` null: the message is missing, and the number is skipped.
+   */
+  #bindAs(number: number, record: SharedRecord | null, entry: BindEntry): void {
+    if (record === null) return this.#skipThrough(entry.link, number, null);
+    this.#skipThrough(entry.link, number - 1, record);
+    this.#applyIntact(entry);
+  }
+
+  /**
+   * Uses up the link's numbers through that one. Placeholders borrow `record`, or else that of the last bound message.
+   */
+  #skipThrough(link: string, number: number, record: SharedRecord | null): void {
+    const { series } = this.#state.links.bound.get(link)!;
+    if (series.last >= number) return;
+    // An empty series needs no placeholders, because it can begin at any number.
+    if (series.size === 0) return this.#replaceSeries(link, number, []);
+    const borrowed = record ?? series.at(series.last)!;
+    while (series.last < number) series.bind(this.#createPlaceholder(borrowed));
   }
 
   /** Gives a topic message the numbers with which it was sent. Returns null if it is missing. */
@@ -339,19 +367,19 @@ export class LinkRecovery {
    */
   #settle(entry: AnswerEntry, note: SeriesNote | null): void {
     const { link, opened } = entry.series;
-    if (entry.type === 'endSeries') this.#ended.set(link, opened);
+    if (entry.type === 'endSeries') this.#lastEndedSeries.set(link, opened);
     const series = this.#state.links.bound.get(link)?.series;
-    if (series?.id.opened !== opened) return this.#apply(entry);
+    if (series?.id.opened !== opened) return this.#applyIntact(entry);
     const lastDoubtful = Math.min(note?.lastRefused ?? 0, series.last);
     const doubtful: RefusedNumber[] = [];
     for (let number = series.settled + 1; number <= lastDoubtful; number++)
       doubtful.push({ number, reason: 'destination' });
     if (doubtful.length > 0) this.#markBound(link, lastDoubtful);
-    this.#apply({ ...entry, refused: [...entry.refused, ...doubtful] });
+    this.#applyIntact({ ...entry, refused: [...entry.refused, ...doubtful] });
   }
 
-  /** Every bound copy holds a record of the log, so a gap borrows that of another message. */
-  #createGap({ position, size }: SharedRecord): BoundCopy {
+  /** Every bound copy holds a record of the log, so a placeholder borrows that of another message. */
+  #createPlaceholder({ position, size }: SharedRecord): BoundCopy {
     this.#state.messages.retainShared(position, size);
     const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, expiresAtMs: 0, to: [] };
     return { destination: '', creditKey: null, position, size, place: null, forward };
@@ -369,7 +397,8 @@ export class LinkRecovery {
   /** Marks the bound messages up to that number as redelivered. */
   #markBound(link: string, through: number): void {
     const { series } = this.#state.links.bound.get(link)!;
-    const copies = Array.from(series.items(), (copy, i) => (series.settled + i < through ? asRedelivered(copy) : copy));
+    const first = series.settled + 1;
+    const copies = Array.from(series.items(), (copy, i) => (first + i <= through ? asRedelivered(copy) : copy));
     this.#replaceSeries(link, series.settled, copies);
   }
 
@@ -389,24 +418,25 @@ export class LinkRecovery {
   }
 
   /**
-   * Replaces the bound messages with these records by gaps. If no intact message is left to lend its record, the series
-   * becomes empty. A topic copy up to `reroutedUpTo` is also back in its forward queues, so `#dropForward` counts its
-   * loss.
+   * Replaces the bound messages with these records by placeholders. If no intact message is left to lend its record,
+   * the series becomes empty. A topic copy up to `reroutedUpTo` is also back in its forward queues, so
+   * `#dropLostForward` counts its loss.
    */
-  #dropCopies(link: string, records: ReadonlySet<number>): void {
+  #dropLostCopies(link: string, records: ReadonlySet<number>): void {
     const { series, reroutedUpTo } = this.#state.links.bound.get(link)!;
     const intact = [...series.items()].find(({ position }) => !records.has(position));
     const copies = [...series.items()].flatMap((copy, i) => {
       if (!records.has(copy.position)) return [copy];
+      const number = series.settled + 1 + i;
       if (copy.place !== null) this.#state.accounts.leave(copy.destination, 'lost');
-      else if (series.settled + i >= reroutedUpTo) countCopyLeft(this.#state, copy.forward!, 'lost');
+      else if (number > reroutedUpTo) countCopyLeft(this.#state, copy.forward!, 'lost');
       this.#state.messages.releaseShared(copy.position, copy.size);
-      return intact === undefined ? [] : [this.#createGap(intact)];
+      return intact === undefined ? [] : [this.#createPlaceholder(intact)];
     });
     this.#replaceSeries(link, series.last - copies.length, copies);
   }
 
-  #dropForward(position: number): void {
+  #dropLostForward(position: number): void {
     const { messages } = this.#state;
     for (const queue of [...messages.directory.forwardQueues.values()].flat())
       if (queue.list.find(position)) messages.dropFound(queue, 'lost');

@@ -71,9 +71,9 @@ export interface LinkChanges {
    * Messages that the master has proposed to bind, and that were not bound when the entry was applied, usually because
    * they had left their queue.
    */
-  readonly missed: { readonly link: string; readonly creditKey: string | null }[];
+  readonly failedBindings: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
-  readonly refused: { readonly queue: string; readonly position: number; readonly broker: string }[];
+  readonly refusedMessages: { readonly queue: string; readonly position: number; readonly broker: string }[];
   /**
    * Topics and queues for which this broker's demand, what it asks other brokers for, has changed because an entry has
    * declared or paused a queue.
@@ -109,7 +109,7 @@ const owningLinksMax = 16_384;
 export const gapBrokersMax = 2000;
 
 /** Number of remembered topics whose last durable subscription was deleted. */
-const endedMax = 1000;
+const endedTopicsMax = 1000;
 
 const noBrokers: readonly never[] = [];
 
@@ -134,41 +134,22 @@ const noBrokers: readonly never[] = [];
  * A *way* is a chain of links to a broker, and each link's *filter* limits the destinations that may use it.
  */
 export class ReplicatedLinkState {
-  /** This broker's identity for others. The incarnation is 0 until the broker has had a link. */
+  // Identity.
+
+  /** This broker's identity for others. The id is empty and the incarnation 0 until the broker has had a link. */
   #self: LinkedBroker = { broker: '', incarnation: 0 };
   #origin = '';
+  /** The brokers that were set up with empty data, by `Founding.name`. */
+  readonly foundings: Map<string, Founding> = new Map();
+
+  // Transfers.
+
   /** By link. A link has at most one series. */
   readonly bound: Map<string, BoundLink> = new Map();
   /** By sender and link, which `receivedSeriesKey` joins into one key. */
   readonly received: Map<string, ReceivedSeries> = new Map();
-  /** The numbers of the received topic messages, by virtual host and *origin*: the broker that has assigned them. */
-  readonly seen: Map<string, ReceivedNumbers> = new Map();
-  /** The last number assigned for each broker in each virtual host. */
-  readonly numbers: Map<string, number> = new Map();
-  /** The position of the entry from which `hasQueues` is true; 0: there is none. */
-  queuesSince = 0;
-  readonly networkLinks: NetworkLinks = new NetworkLinks();
-  /** The brokers that were set up with empty data, by `Founding.name`. */
-  readonly foundings: Map<string, Founding> = new Map();
-  readonly interests: RemoteInterests = new RemoteInterests();
-  /**
-   * The topics whose last durable subscription was deleted, in the order of these deletions. A new master announces
-   * these ends again, for brokers that were away.
-   */
-  readonly endedTopics: RecentMap<string> = new RecentMap(endedMax);
   /** The links that operators have paused. The set is replaced and never changed, so a reader can notice a change. */
   paused: ReadonlySet<string> = new Set();
-  /** The links' durable subscriptions at other products, by name, the oldest first. */
-  readonly keptSubscriptions: Map<string, KeptSubscription> = new Map();
-  /** The number of `interests`. Only `setInterest` may change these, so that the count stays right. */
-  #interestCount = 0;
-  /** Number of interests that were set since this process began. Not part of the replicated state. */
-  interestSetCount = 0;
-  /** Like `interestSetCount`, with the interests that have ended. */
-  interestChangeCount = 0;
-  /** Messages sent to and received from other brokers. Not part of the replicated state. */
-  sentHistory: TransferHistory = new TransferHistory();
-  receivedHistory: TransferHistory = new TransferHistory();
   /** By queue and group, the latest last. A new master reads them (`AwaitedLinks`). */
   owningLinks: Map<string, OwningLink> = new RecentMap(owningLinksMax);
   /**
@@ -176,30 +157,51 @@ export class ReplicatedLinkState {
    * the earlier notes, which no snapshot has. These are the oldest, so they never displace a kept one.
    */
   keepsOwners = false;
-  /** The brokers that have missed topic messages and can't be told yet, by `keyInHost`, the latest last. */
-  readonly untoldGaps: Map<string, UntoldGap> = new RecentMap(gapBrokersMax);
-  /** Not part of the replicated state; null: this node is not the master, or has no links. */
-  changes: LinkChanges | null = null;
+
+  // Topics.
+
+  readonly interests: RemoteInterests = new RemoteInterests();
+  /** The number of `interests`. Only `setInterest` may change these, so that the count stays right. */
+  #interestCount = 0;
+  readonly networkLinks: NetworkLinks = new NetworkLinks();
+  /** The last number that this broker has given to a topic message, for each receiving broker and virtual host. */
+  readonly numbers: Map<string, number> = new Map();
+  /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
+  numberOffset = 0;
+  /** The numbers of the received topic messages, by virtual host and *origin*: the broker that has assigned them. */
+  readonly seen: Map<string, ReceivedNumbers> = new Map();
   /**
    * Topic messages up to this position leave as redelivered, because a receiver may have had them and forgotten their
    * numbers, as after a restore; 0: none.
    */
   doubtfulThrough = 0;
-  /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
-  numberOffset = 0;
+  /** The position of the entry from which `hasQueues` is true; 0: there is none. */
+  queuesSince = 0;
+  /**
+   * The topics whose last durable subscription was deleted, in the order of these deletions. A new master announces
+   * these ends again, for brokers that were away.
+   */
+  readonly endedTopics: RecentMap<string> = new RecentMap(endedTopicsMax);
+  /** The brokers that have missed topic messages and can't be told yet, by `keyInHost`, the latest last. */
+  readonly untoldGaps: Map<string, UntoldGap> = new RecentMap(gapBrokersMax);
+  /** The links' durable subscriptions at other products, by name, the oldest first. */
+  readonly keptSubscriptions: Map<string, KeptSubscription> = new Map();
 
+  // Not part of the replicated state.
+
+  /** Null: this node is not the master, or has no links. */
+  changes: LinkChanges | null = null;
+  /** Number of interests that were set since this process began. */
+  interestSetCount = 0;
+  /** Like `interestSetCount`, with the interests that have ended. */
+  interestChangeCount = 0;
+  /** Messages sent to and received from other brokers. */
+  sentHistory: TransferHistory = new TransferHistory();
+  receivedHistory: TransferHistory = new TransferHistory();
   readonly #separatesHosts: () => boolean;
 
   constructor(separatesHosts: () => boolean) {
     this.#separatesHosts = separatesHosts;
-  }
-
-  /**
-   * Whether the *forward queues*, in which topic messages wait for other brokers, have expiry and accounts like other
-   * queues. Data of older versions lacks the entry that begins this, and the master proposes it when its links open.
-   */
-  get hasQueues(): boolean {
-    return this.queuesSince > 0;
   }
 
   /**
@@ -212,16 +214,52 @@ export class ReplicatedLinkState {
   }
 
   /** Takes over the history of the state that this one replaces. This state comes from a snapshot made at `applied`. */
-  continueHistory(
-    { sentHistory: left, receivedHistory: came, owningLinks }: ReplicatedLinkState,
-    applied: number,
-  ): void {
+  continueHistory({ sentHistory, receivedHistory, owningLinks }: ReplicatedLinkState, applied: number): void {
     if (!this.keepsOwners) this.owningLinks = owningLinks;
-    this.sentHistory = left;
-    this.receivedHistory = came;
-    left.skippedTo(applied);
-    came.skippedTo(applied);
+    this.sentHistory = sentHistory;
+    this.receivedHistory = receivedHistory;
+    sentHistory.skippedTo(applied);
+    receivedHistory.skippedTo(applied);
   }
+
+  checkInvariants(applied: number): void {
+    const { bound, received, seen } = this;
+    for (const [link, { series }] of bound) {
+      assert(series.id.link === link, 'a series belongs to the link that it names');
+      for (const { place, forward, position } of series.items()) {
+        assert((place === null) !== (forward === null), 'a bound message is of a queue or of a topic');
+        assert(position <= applied, 'only an applied message is bound');
+      }
+    }
+    for (const series of received.values()) series.checkInvariants();
+    for (const numbers of seen.values()) numbers.checkInvariants();
+  }
+
+  // Identity.
+
+  get self(): LinkedBroker {
+    return this.#self;
+  }
+
+  /**
+   * This broker's id and incarnation, as `broker/incarnation`. Its topic messages name it as the origin of their
+   * numbers.
+   */
+  get origin(): string {
+    return this.#origin;
+  }
+
+  /** True if the broker has ever had links to other logical brokers. */
+  get hasLinked(): boolean {
+    return this.self.broker !== '';
+  }
+
+  setIdentity(self: LinkedBroker): void {
+    this.#self = self;
+    this.#origin = `${self.broker}/${self.incarnation}`;
+  }
+
+  // Transfers.
 
   /** Returns the series in which this broker sends over the link; null: none is open. */
   seriesOf(link: string): BoundSeries<BoundCopy> | null {
@@ -233,6 +271,10 @@ export class ReplicatedLinkState {
     return Array.from(this.received.values(), ({ progress }) => progress);
   }
 
+  addReceived(series: ReceivedSeries): void {
+    this.received.set(receivedSeriesKey(series.progress.id), series);
+  }
+
   setPaused(link: string, isPaused: boolean): void {
     const paused = new Set(this.paused);
     if (isPaused) paused.add(link);
@@ -240,18 +282,13 @@ export class ReplicatedLinkState {
     this.paused = paused;
   }
 
-  setKeptSubscription(subscription: KeptSubscription): void {
-    if (subscription.state === 'deleted') this.keptSubscriptions.delete(subscription.name);
-    else this.keptSubscriptions.set(subscription.name, subscription);
-  }
-
   /** Notes that a message of the group, or for the exclusive consumer, was bound to the link. */
   noteOwner(queue: string, group: number, link: string): void {
     // The lowest bit of a group's key marks the message that closes the group. The group then has no owner.
-    const closesGroup = group % 2;
-    const key = `${group - closesGroup} ${queue}`;
+    const closesGroup = group % 2 === 1;
+    const key = `${closesGroup ? group - 1 : group} ${queue}`;
     this.owningLinks.delete(key);
-    if (closesGroup === 0) this.owningLinks.set(key, { queue, group, link, isKept: this.keepsOwners });
+    if (!closesGroup) this.owningLinks.set(key, { queue, group, link, isKept: this.keepsOwners });
   }
 
   forgetOwners(links: readonly string[]): void {
@@ -259,10 +296,67 @@ export class ReplicatedLinkState {
     for (const [key, { link }] of this.owningLinks) if (forgotten.has(link)) this.owningLinks.delete(key);
   }
 
-  setUntoldGap(gap: UntoldGap, isUntold: boolean): void {
-    const key = keyInHost(gap.broker, gap.host);
-    if (isUntold) this.untoldGaps.set(key, gap);
-    else this.untoldGaps.delete(key);
+  /** Counts the messages that are bound to links, by queue. Call it only on an operator's request. */
+  describeBound(): ReadonlyMap<string, readonly BoundMessageDetails[]> {
+    const found = new Map<string, BoundMessageDetails[]>();
+    for (const { queue, copy, link, broker } of this.inTransfer()) {
+      const all = found.get(queue) ?? [];
+      // `inTransfer` yields one link after the other, so only a queue's last entry can be of this link.
+      const { messages, bytes } = all.at(-1)?.link === link ? all.pop()! : { messages: 0, bytes: 0 };
+      all.push({ link, broker, messages: messages + 1, bytes: bytes + copy.size });
+      found.set(queue, all);
+    }
+    return found;
+  }
+
+  /**
+   * Yields each bound message with the queue in which it still counts. A topic's copy counts in the forward queue of
+   * each of its brokers. A rerouted copy is left out, because it is back in these queues.
+   */
+  *inTransfer(): Iterable<MessageInTransfer> {
+    for (const [link, { series, reroutedUpTo }] of this.bound) {
+      const { broker } = series.peer;
+      for (let number = series.settled + 1; number <= series.last; number++) {
+        const copy = series.at(number)!;
+        if (copy.forward === null) yield { queue: copy.destination, copy, link, broker };
+        else if (number > reroutedUpTo)
+          for (const [to] of copy.forward.to)
+            yield { queue: forwardQueueName(copy.destination, to), copy, link, broker };
+      }
+    }
+  }
+
+  /** Queue messages that are bound to links, each with its link. */
+  *boundQueueMessages(): Iterable<{ readonly copy: BoundCopy; readonly link: string; readonly broker: string }> {
+    for (const [link, { series }] of this.bound)
+      for (const copy of series.items()) if (copy.place !== null) yield { copy, link, broker: series.peer.broker };
+  }
+
+  /** The links to which topic messages of that virtual host are bound. */
+  linksWithCopies(host: string): readonly string[] {
+    const isOfHost = ({ forward }: BoundCopy): boolean => forward !== null && hostOf(forward.topic) === host;
+    return [...this.bound].flatMap(([link, { series }]) => ([...series.items()].some(isOfHost) ? [link] : []));
+  }
+
+  // Topics.
+
+  /**
+   * Whether the *forward queues*, in which topic messages wait for other brokers, have expiry and accounts like other
+   * queues. Data of older versions lacks the entry that begins this, and the master proposes it when its links open.
+   */
+  get hasQueues(): boolean {
+    return this.queuesSince > 0;
+  }
+
+  setInterest({ destination, broker, interest }: InterestChange): void {
+    this.interestChangeCount++;
+    if (this.interests.get(destination, broker) !== undefined) this.#interestCount--;
+    if (interest === null) this.interests.delete(destination, broker);
+    else {
+      this.interests.set(interest);
+      this.#interestCount++;
+      this.interestSetCount++;
+    }
   }
 
   /** True if other brokers have demand for the destination. */
@@ -289,12 +383,19 @@ export class ReplicatedLinkState {
   }
 
   /**
+   * A temporary destination's name contains its owner's broker. That broker has one interest for all such destinations.
+   */
+  #interestedIn(destination: string): readonly string[] {
+    if (!isTemporary(destination)) return this.interests.brokersFor(destination);
+    const home = homeBrokerOf(destination);
+    return this.interests.get(inHostOf(destination, temporaryDestinationDemand), home) === undefined
+      ? noBrokers
+      : [home];
+  }
+
+  /**
    * True if no way to the broker admits the message. `path` lists the brokers that the message has passed. True lets
-   * the caller drop the message, so all of these must hold:
-   *
-   * 1. The host has filters, and no known way admits the message (`linksTo`).
-   * 2. A way to the broker is known if filters are ignored (`allLinksTo`), and so are all links of this broker.
-   * 3. A known way admits each topic or pattern by which the broker wants the message (`covering`).
+   * the caller drop the message, so the answer is false if a way may exist that is unknown here.
    *
    * `proposed` is for a preview of changed filters. The answer then uses these links instead of the present ones, and
    * assumes that the interests which they cut off (`stops`) have already ended.
@@ -302,13 +403,18 @@ export class ReplicatedLinkState {
   isExcluded(destination: string, broker: string, path: readonly string[], proposed?: NetworkLinks): boolean {
     const networkLinks = proposed ?? this.networkLinks;
     const host = hostOf(destination);
-    if (!networkLinks.hasFilters(host) || networkLinks.linksTo(destination, broker, path).length > 0) return false;
-    // If no known way admits the broker's demand either, the demand has arrived over a way that is unknown here, and
-    // the message may be able to take that way.
-    const isAdmitted = (demand: string): boolean =>
-      networkLinks.linksTo(demand, broker, noBrokers).length > 0 || proposed?.stops(demand, broker, noBrokers) === true;
+    if (!networkLinks.hasFilters(host)) return false;
+    const hasWay = networkLinks.linksTo(destination, broker, path).length > 0;
+    if (hasWay) return false;
+
+    // A way to the broker must be known if filters are ignored, and so must all links of this broker.
     const isKnown = networkLinks.allLinksTo(broker, host).length > 0 && this.hasAllLinks(networkLinks);
-    return isKnown && this.interests.covering(destination, broker).every(isAdmitted);
+    // The broker wants the message by these topics or patterns. If no known way admits one of them, that demand has
+    // arrived over an unknown way, which the message may be able to take.
+    const wantedAs = this.interests.covering(destination, broker);
+    const hasComeByKnownWay = (demand: string): boolean =>
+      networkLinks.linksTo(demand, broker, noBrokers).length > 0 || proposed?.stops(demand, broker, noBrokers) === true;
+    return isKnown && wantedAs.every(hasComeByKnownWay);
   }
 
   /**
@@ -320,49 +426,6 @@ export class ReplicatedLinkState {
     return [...this.bound].every(
       ([link, { series }]) => networkLinks.ofLink(link) !== undefined || isRemovalSeries(series.id),
     );
-  }
-
-  /**
-   * A temporary destination's name contains its owner's broker. That broker has one interest for all such destinations.
-   */
-  #interestedIn(destination: string): readonly string[] {
-    if (!isTemporary(destination)) return this.interests.brokersFor(destination);
-    const home = homeBrokerOf(destination);
-    return this.interests.get(inHostOf(destination, temporaryDestinationDemand), home) === undefined
-      ? noBrokers
-      : [home];
-  }
-
-  setInterest({ destination, broker, interest }: InterestChange): void {
-    this.interestChangeCount++;
-    if (this.interests.get(destination, broker) !== undefined) this.#interestCount--;
-    if (interest === null) this.interests.delete(destination, broker);
-    else {
-      this.interests.set(interest);
-      this.#interestCount++;
-      this.interestSetCount++;
-    }
-  }
-
-  get self(): LinkedBroker {
-    return this.#self;
-  }
-
-  /**
-   * This broker's id and incarnation, as `broker/incarnation`. Its topic messages name it as the origin of their
-   * numbers.
-   */
-  get origin(): string {
-    return this.#origin;
-  }
-
-  setIdentity(self: LinkedBroker): void {
-    this.#self = self;
-    this.#origin = `${self.broker}/${self.incarnation}`;
-  }
-
-  addReceived(series: ReceivedSeries): void {
-    this.received.set(receivedSeriesKey(series.progress.id), series);
   }
 
   /**
@@ -397,11 +460,6 @@ export class ReplicatedLinkState {
     return seen.add(number);
   }
 
-  /** True if the broker has ever had links to other logical brokers. */
-  get hasLinked(): boolean {
-    return this.self.broker !== '';
-  }
-
   /** The last durable subscription to the topic was deleted. */
   noteEndedTopic(topic: string): void {
     // The broker has never had a link, so no other broker knows the subscription.
@@ -409,58 +467,14 @@ export class ReplicatedLinkState {
     this.endedTopics.setNewest(topic, true);
   }
 
-  /** Counts the messages that are bound to links, by queue. Call it only on an operator's request. */
-  describeBound(): ReadonlyMap<string, readonly BoundMessageDetails[]> {
-    const found = new Map<string, BoundMessageDetails[]>();
-    for (const { queue, copy, link, broker } of this.inTransfer()) {
-      const all = found.get(queue) ?? [];
-      // `inTransfer` yields one link after the other, so only a queue's last entry can be of this link.
-      const { messages, bytes } = all.at(-1)?.link === link ? all.pop()! : { messages: 0, bytes: 0 };
-      all.push({ link, broker, messages: messages + 1, bytes: bytes + copy.size });
-      found.set(queue, all);
-    }
-    return found;
+  setUntoldGap(gap: UntoldGap, isUntold: boolean): void {
+    const key = keyInHost(gap.broker, gap.host);
+    if (isUntold) this.untoldGaps.set(key, gap);
+    else this.untoldGaps.delete(key);
   }
 
-  /**
-   * Yields each bound message with the queue in which it still counts. A topic's copy counts in the forward queue of
-   * each of its brokers. A rerouted copy is left out, because it is back in these queues.
-   */
-  *inTransfer(): Iterable<MessageInTransfer> {
-    for (const [link, { series, reroutedUpTo }] of this.bound) {
-      const { broker } = series.peer;
-      for (let number = series.settled + 1; number <= series.last; number++) {
-        const copy = series.at(number)!;
-        if (copy.forward === null) yield { queue: copy.destination, copy, link, broker };
-        else if (number > reroutedUpTo)
-          for (const [to] of copy.forward.to)
-            yield { queue: forwardQueueName(copy.destination, to), copy, link, broker };
-      }
-    }
-  }
-
-  /** The links to which topic messages of that virtual host are bound. */
-  linksWithCopies(host: string): readonly string[] {
-    const isOfHost = ({ forward }: BoundCopy): boolean => forward !== null && hostOf(forward.topic) === host;
-    return [...this.bound].flatMap(([link, { series }]) => ([...series.items()].some(isOfHost) ? [link] : []));
-  }
-
-  checkInvariants(applied: number): void {
-    const { bound, received, seen } = this;
-    for (const [link, { series }] of bound) {
-      assert(series.id.link === link, 'a series belongs to the link that it names');
-      for (const { place, forward, position } of series.items()) {
-        assert((place === null) !== (forward === null), 'a bound message is of a queue or of a topic');
-        assert(position <= applied, 'only an applied message is bound');
-      }
-    }
-    for (const series of received.values()) series.checkInvariants();
-    for (const numbers of seen.values()) numbers.checkInvariants();
-  }
-
-  /** Queue messages that are bound to links, each with its link. */
-  *boundCopies(): Iterable<{ readonly copy: BoundCopy; readonly link: string; readonly broker: string }> {
-    for (const [link, { series }] of this.bound)
-      for (const copy of series.items()) if (copy.place !== null) yield { copy, link, broker: series.peer.broker };
+  setKeptSubscription(subscription: KeptSubscription): void {
+    if (subscription.state === 'deleted') this.keptSubscriptions.delete(subscription.name);
+    else this.keptSubscriptions.set(subscription.name, subscription);
   }
 }

@@ -31,7 +31,7 @@ export interface LiveMessage extends MessageReference {
 export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
   const { queues, links, copies: pending } = state;
   const bound = new Map<string, UnqueuedMessage[]>();
-  const inFlight = new Set<UnqueuedMessage>(Array.from(links.boundCopies(), (one) => one.copy));
+  const inFlight = new Set<UnqueuedMessage>(Array.from(links.boundQueueMessages(), (one) => one.copy));
   for (const copy of [...inFlight, ...pending.all()]) {
     if (state.messages.streams.isStream(copy.destination)) continue;
     if (!bound.has(copy.destination)) bound.set(copy.destination, []);
@@ -75,7 +75,7 @@ function* streamMessages({ queues, links, copies, messages: { streams } }: Repli
     next.set(queue.name, queue.list.position + 1);
     yield describeFound(queue);
   }
-  for (const copy of [...Array.from(links.boundCopies(), (one) => one.copy), ...copies.all()])
+  for (const copy of [...Array.from(links.boundQueueMessages(), (one) => one.copy), ...copies.all()])
     if (streams.isStream(copy.destination)) yield describeBoundCopy(copy);
 }
 

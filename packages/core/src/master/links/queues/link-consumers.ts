@@ -15,7 +15,14 @@ import type { Dispatcher } from '../../dispatch/dispatcher.ts';
 import type { DispatchConsumer } from '../../dispatch/queue-dispatch.ts';
 import { linkPatienceMs } from './awaited-links.ts';
 import type { RefusedMessages } from './refused-messages.ts';
-import type { ChosenLinkCredit, OfferedMessage, QueueOnLink, RemoteConsumer, RemoteDemand } from './remote-demand.ts';
+import type {
+  ChosenLinkCredit,
+  LinkChoice,
+  OfferedMessage,
+  QueueOnLink,
+  RemoteConsumer,
+  RemoteDemand,
+} from './remote-demand.ts';
 
 /** For demand at a distance. It is lower than every client's priority, so local consumers with capacity come first. */
 const lowestPriority = -1_000_000_000;
@@ -27,7 +34,7 @@ const retryMs = 1000;
 const filterBytesPerCharacter = 64;
 
 /** A queue message that was assigned to a link. */
-export interface ForwardedQueueMessage extends ChosenLinkCredit {
+export interface AssignedMessage extends ChosenLinkCredit {
   readonly consumer: DispatchConsumer;
   readonly queue: string;
   readonly position: number;
@@ -72,11 +79,10 @@ interface LinkConsumer {
   remote: RemoteConsumer;
   /** The credit for the message that the consumer's filter has just accepted. */
   chosen: ChosenLinkCredit | null;
-  /**
-   * The time at which a broker behind the link became unreachable. Null: all these brokers are reachable. -Infinity:
-   * `linkPatienceMs` has passed since.
-   */
-  lostAtMs: number | null;
+  /** When a broker behind the link became unreachable; null: the consumer waits for no broker. */
+  unreachableSinceMs: number | null;
+  /** `linkPatienceMs` has passed since `unreachableSinceMs`. */
+  hasWaitedInVain: boolean;
   /** The link has declined a message, and a timer will soon offer all of the queue's messages to the link again. */
   isRetrying: boolean;
   /**
@@ -91,10 +97,10 @@ interface LinkConsumer {
  * that a broker wants the messages of a queue. Messages for links are thereby chosen like those for any consumer: a
  * link can own a group, or be the exclusive consumer.
  *
- * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If the
- * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen. `QueueBinder`
- * then collects the messages (`takeForwarded`), and proposes to *bind* them: the log moves them from their queues to
- * the link.
+ * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#matches`). If the
+ * message then goes to the link, `deliver` follows at once and uses the credit that `#matches` has chosen.
+ * `QueueBinder` then collects the messages (`takeAssigned`), and proposes to *bind* them: the log moves them from their
+ * queues to the link.
  *
  * Of a queue's `dispatch`, this class uses two parts. `line` has the consumers that may receive: `start` lets one
  * receive, and `update` also offers it all messages again. `picker` finds a consumer's next message, and knows which
@@ -122,8 +128,8 @@ export class LinkConsumers implements ConsumerNode {
   /** The same consumers, by `Consumer.key`. */
   readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
   #lastKey = 0;
-  /** The messages that `deliver` has given to links, until `takeForwarded` collects them. */
-  #assigned: ForwardedQueueMessage[] = [];
+  /** The messages that `deliver` has given to links, until `takeAssigned` collects them. */
+  #assigned: AssignedMessage[] = [];
   /** The compiled selectors of the consumers behind the links, by their text. */
   readonly #filters = new BoundedCache<MessageFilter>();
 
@@ -139,8 +145,8 @@ export class LinkConsumers implements ConsumerNode {
     for (const [link, known] of this.#byQueue.get(queue) ?? []) {
       const remote = added.get(link);
       added.delete(link);
-      if (this.#waitsForBroker(known, remote)) continue;
-      if (remote === undefined) this.#remove(known);
+      if (this.#mustOutlastDemand(known, remote)) this.#waitForBroker(known);
+      else if (remote === undefined) this.#remove(known);
       else this.#update(known, remote);
     }
     for (const remote of added.values()) this.#add(queue, remote);
@@ -169,14 +175,14 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /** Returns the messages assigned to links since the last call, in order. */
-  takeForwarded(): readonly ForwardedQueueMessage[] {
+  takeAssigned(): readonly AssignedMessage[] {
     const assigned = this.#assigned;
     if (assigned.length > 0) this.#assigned = [];
     return assigned;
   }
 
-  /** Restores messages that the log did not accept: the next `takeForwarded` returns them again. */
-  restoreForwarded(assigned: readonly ForwardedQueueMessage[]): void {
+  /** Restores messages that the log did not accept: the next `takeAssigned` returns them again. */
+  restoreAssigned(assigned: readonly AssignedMessage[]): void {
     this.#assigned = [...assigned, ...this.#assigned];
   }
 
@@ -191,14 +197,15 @@ export class LinkConsumers implements ConsumerNode {
   filterOf(link: string): MessageFilter {
     return {
       matches: (message, redelivered, deliveryCount) => {
-        const selects = (text: string): boolean => this.#localFilter(text).matches(message, redelivered, deliveryCount);
-        return this.#takes(this.#byQueue.get(message.destination)!.get(link)!, message, selects);
+        const selects = (text: string): boolean =>
+          this.#compileSelector(text).matches(message, redelivered, deliveryCount);
+        return this.#matches(this.#byQueue.get(message.destination)!.get(link)!, message, selects);
       },
     };
   }
 
   /**
-   * Called by the dispatcher directly after `#takes` has accepted the message, so `chosen` is that message's credit.
+   * Called by the dispatcher directly after `#matches` has accepted the message, so `chosen` is that message's credit.
    */
   deliver(key: ConsumerKey, position: number, size: number): void {
     const { consumer, chosen } = this.#byKey.get(key)!;
@@ -208,7 +215,7 @@ export class LinkConsumers implements ConsumerNode {
     this.#assigned.push({ consumer, queue, position, link, creditKey });
   }
 
-  #localFilter(selector: string): MessageFilter {
+  #compileSelector(selector: string): MessageFilter {
     let filter = this.#filters.get(selector);
     if (filter === undefined) {
       filter = this.#ports.filterOf(selector);
@@ -234,7 +241,15 @@ export class LinkConsumers implements ConsumerNode {
       { ...request, attributes: attributesOf(remote) },
       window,
     );
-    const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false, passedOver: null };
+    const known = {
+      consumer,
+      remote,
+      chosen: null,
+      unreachableSinceMs: null,
+      hasWaitedInVain: false,
+      isRetrying: false,
+      passedOver: null,
+    };
     this.#byKey.set(key, known);
     this.#byQueue.getOrInsertComputed(queue, () => new Map()).set(remote.link, known);
     consumer.dispatch.line.start(consumer);
@@ -252,7 +267,8 @@ export class LinkConsumers implements ConsumerNode {
     if (String(remote.selectors) !== String(known.remote.selectors))
       consumer.dispatch.picker.offerGroupsAgain(consumer);
     known.remote = remote;
-    known.lostAtMs = null;
+    known.unreachableSinceMs = null;
+    known.hasWaitedInVain = false;
     if (isSame) consumer.dispatch.line.start(consumer);
     else consumer.dispatch.line.update(consumer, attributesOf(remote));
   }
@@ -271,74 +287,88 @@ export class LinkConsumers implements ConsumerNode {
    * vanished because a broker became unreachable, so the clients there may still hold messages of the consumer's
    * groups, or messages that they have got as the queue's exclusive consumer.
    *
-   * `next` is the new demand; undefined: there is none. The first call that returns true starts a timer. That timer
-   * ends the wait and updates the queue again, unless `#update` has reset `lostAtMs` meanwhile.
+   * `next` is the new demand; undefined: there is none.
    */
-  #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
-    const { consumer, remote } = known;
+  #mustOutlastDemand({ consumer, remote, hasWaitedInVain }: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     // `hasGroups` is true once any message of the queue has had a group, even if this link owns none.
     const losesOwnership = remote.exclusive
       ? next?.exclusive !== true
       : next === undefined && consumer.dispatch.picker.hasGroups;
+    if (!losesOwnership || hasWaitedInVain) return false;
     const host = hostOf(consumer.dispatch.queue.name);
-    if (!losesOwnership || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
-    if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
-    const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
+    return remote.brokers.some((broker) => !this.#remoteDemand.isReachable(broker, host));
+  }
+
+  /** Updates the queue again after `linkPatienceMs`, unless the demand has returned by then. */
+  #waitForBroker(known: LinkConsumer): void {
+    if (known.unreachableSinceMs !== null) return;
+    const { consumer } = known;
+    const sinceMs = this.#ports.dispatcher.now();
+    known.unreachableSinceMs = sinceMs;
     this.#ports.timers.after(linkPatienceMs, () => {
-      if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
-      known.lostAtMs = -Infinity;
+      const isSameWait = known.unreachableSinceMs === sinceMs && !known.hasWaitedInVain;
+      if (!isSameWait || consumer.isGone) return;
+      known.hasWaitedInVain = true;
       this.updateDemand(consumer.dispatch.queue.name);
     });
+  }
+
+  /**
+   * The link's filter, for the message at which the queue's list stands. If the dispatcher searches a message for this
+   * link, true means that the link takes it now, with the credit in `chosen`. If it searches for another consumer, it
+   * has met a message of a group that this link owns, and true means that the message must wait for the link.
+   */
+  #matches(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
+    const { consumer, remote } = known;
+    const { name, list } = consumer.dispatch.queue;
+    const { size, position, group } = list;
+
+    // These reasons hold until the demand changes, so they need no timer.
+    if (size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
+    // `path` lists the brokers that the message has passed.
+    const { path, arrivedMs } = readOriginInQueue(message);
+    // The queue behind the link collects the same topics, so it has its own copy of a message that began here.
+    if (remote.hasOwnCopies && path.length === 0) return false;
+
+    // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
+    // the peer, while a consumer here or further on takes the others, two consumers would share the group.
+    const hasGroup = group !== 0;
+    const splitsGroup = hasGroup && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
+    // The other consumer may leave, and the queue may stop being exclusive. Neither changes the link's demand, so only
+    // a timer can have the message offered again.
+    if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
+
+    const offered = { destination: name, path, arrivedMs, bytes: size, selects };
+    // A message pauses if the peer has lately refused it for its size.
+    const pausedUntilMs = this.#ports.refused.findRetryMs(name, position, remote.peer);
+    const choice: LinkChoice = pausedUntilMs ?? this.#remoteDemand.choose(offered, remote.link);
+    const isPostponed = typeof choice === 'number';
+    if (isPostponed) {
+      this.#ports.dispatcher.examineAt(name, position, choice);
+      return false;
+    }
+
+    const isAskedAsGroupOwner = !consumer.dispatch.picker.isSearchingFor(consumer);
+    if (isAskedAsGroupOwner) return choice !== null || this.#keepsGroup(known, offered);
+    if (choice === null) {
+      const lacksOnlyCredit = this.#remoteDemand.isWantedBehind(offered, remote.link);
+      if (lacksOnlyCredit) known.passedOver ??= offered;
+      return this.#retryLater(known);
+    }
+    if (this.#wouldOvertake(known, choice)) return this.#retryLater(known);
+    known.chosen = choice;
     return true;
   }
 
   /**
-   * The link's filter, for the message at which the queue's list stands. The dispatcher calls it in two situations:
-   *
-   * - It searches a message for this link. True means "the link takes it now", and sets `chosen` for `deliver`.
-   * - It searches for another consumer, and has met a message of a group that this link owns. True means "the message
-   *   must wait for the link". False makes the link lose the group, as soon as none of its messages is in flight.
-   *
-   * The checks up to `choice` are the same for both.
+   * Whether a message of the link's group must wait for the link, which cannot take it now. A link that is only out of
+   * credit, or cannot send at all, keeps its group like a client with a full window. After false, the link loses the
+   * group as soon as none of its messages is in flight.
    */
-  #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
-    const { consumer, remote } = known;
-    const { name, list } = consumer.dispatch.queue;
-    // `list.size`, `list.group` and `list.position` describe this message; the group 0 is none. These two refusals hold
-    // until the demand changes, so they need no timer.
-    if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
-    const { path, arrivedMs } = readOriginInQueue(message);
-    // The queue behind the link collects the same topics, so it has its own copy of a message that began here. `path`
-    // lists the brokers that the message has passed.
-    if (remote.hasOwnCopies && path.length === 0) return false;
-    // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
-    // the peer, while a consumer here or further on takes the others, two consumers would share the group.
-    const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
-    // The other consumer may leave, and the queue may stop being exclusive. Neither changes the link's demand, so only
-    // a timer can have the message offered again.
-    if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
-    const offered = { destination: name, path, arrivedMs, bytes: list.size, selects };
-    // If the peer has lately refused this message for its size, this is the end of the message's pause; otherwise null.
-    const pausedUntilMs = this.#ports.refused.findRetryMs(name, list.position, remote.peer);
-    // One of three: the credit that the message would use, the time at which to ask again, or null if the link does not
-    // take the message now.
-    const choice = pausedUntilMs ?? this.#remoteDemand.choose(offered, remote.link);
-    if (typeof choice === 'number') {
-      this.#ports.dispatcher.examineAt(name, list.position, choice);
-      return false;
-    }
-    // A consumer behind the link selects the message, so only the credit is missing.
-    const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
-    const isAskedAsGroupOwner = !consumer.dispatch.picker.isSearchingFor(consumer);
-    if (isAskedAsGroupOwner) {
-      // A link that is only out of credit, or cannot send at all now, keeps its group like a client with a full window.
-      const keepsGroup = choice !== null || lacksCredit || !consumer.window.hasCapacity;
-      return keepsGroup || this.#retryLater(known);
-    }
-    if (lacksCredit) known.passedOver ??= offered;
-    if (choice === null || this.#wouldOvertake(known, choice)) return this.#retryLater(known);
-    known.chosen = choice;
-    return true;
+  #keepsGroup(known: LinkConsumer, offered: OfferedMessage): boolean {
+    const lacksOnlyCredit = this.#remoteDemand.isWantedBehind(offered, known.remote.link);
+    if (lacksOnlyCredit || !known.consumer.window.hasCapacity) return true;
+    return this.#retryLater(known);
   }
 
   /**
@@ -348,7 +378,8 @@ export class LinkConsumers implements ConsumerNode {
   #wouldOvertake({ passedOver, remote }: LinkConsumer, { creditKey }: ChosenLinkCredit): boolean {
     if (passedOver === null) return false;
     const choice = this.#remoteDemand.choose(passedOver, remote.link);
-    return typeof choice === 'object' && choice?.creditKey === creditKey;
+    const isTaken = choice !== null && typeof choice !== 'number';
+    return isTaken && choice.creditKey === creditKey;
   }
 
   /**

@@ -8,7 +8,7 @@ import type { MasterContext } from '../../master-context.ts';
 import type { PatternDemand } from '../demand/pattern-demand.ts';
 import type { LinkProposer } from '../link-proposer.ts';
 import { LinkConsumers } from './link-consumers.ts';
-import type { ForwardedQueueMessage } from './link-consumers.ts';
+import type { AssignedMessage } from './link-consumers.ts';
 import { RefusedMessages } from './refused-messages.ts';
 import type { OversizedMessages } from './refused-messages.ts';
 import type { QueueOnLink, RemoteDemand } from './remote-demand.ts';
@@ -60,7 +60,7 @@ export class QueueBinder {
    */
   readonly #searches: Iterator<void>[] = [];
   /** The entry `keepOwners` is proposed or applied. */
-  #keepsOwners: boolean;
+  #hasProposedKeepOwners: boolean;
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges, localPatterns: PatternDemand) {
     this.#context = context;
@@ -68,7 +68,7 @@ export class QueueBinder {
     this.#changes = changes;
     this.#localPatterns = localPatterns;
     this.#refused = new RefusedMessages(context.now);
-    this.#keepsOwners = context.state.links.keepsOwners;
+    this.#hasProposedKeepOwners = context.state.links.keepsOwners;
   }
 
   /**
@@ -147,31 +147,33 @@ export class QueueBinder {
   /** Applies the changes since the last dispatch to the links' consumers. */
   applyChanges(): void {
     if (this.#remoteDemand === null) return;
-    this.#logOwners();
+    this.#proposeKeepOwners();
+    this.#forgetMissingOwners();
     this.#updateConsumers();
     // These messages were to be bound to a link, but the message or the link's series was gone when the entry was
     // applied. Their credit is free again.
-    for (const credit of this.#changes.missed.splice(0)) this.#remoteDemand.returnCredit(credit);
-    for (const { queue, position, broker } of this.#changes.refused.splice(0))
+    for (const credit of this.#changes.failedBindings.splice(0)) this.#remoteDemand.returnCredit(credit);
+    for (const { queue, position, broker } of this.#changes.refusedMessages.splice(0))
       this.#handleRefused(queue, position, broker);
   }
 
-  /**
-   * Lets the notes about the links that own groups outlast a restart. The notes of a link that stays away are deleted,
-   * or each new master would wait for that link.
-   */
-  #logOwners(): void {
+  /** The state notes which links own message groups. From this entry on, these notes outlast a restart. */
+  #proposeKeepOwners(): void {
+    if (!this.#hasProposedKeepOwners) this.#hasProposedKeepOwners = this.#proposer.propose({ type: 'keepOwners' });
+  }
+
+  /** Deletes the notes of the links that have stayed away, or each new master would wait for these links. */
+  #forgetMissingOwners(): void {
     const { missing } = this.#context.dispatcher.awaitedLinks;
-    if (!this.#keepsOwners) this.#keepsOwners = this.#proposer.propose({ type: 'keepOwners' });
     if (missing.size > 0 && this.#proposer.propose({ type: 'forgetOwners', links: [...missing] })) missing.clear();
   }
 
   /** Binds the messages that were dispatched to links, with one command for each link and type. */
   bindDispatched(): void {
-    const dispatched = this.#linkConsumers?.takeForwarded() ?? [];
+    const dispatched = this.#linkConsumers?.takeAssigned() ?? [];
     if (dispatched.length === 0) return;
     // `bindExclusive` lets the next master know that the link had the queue's exclusive place, and wait for it.
-    const byLink = new Map<string, Record<BindType, ForwardedQueueMessage[]>>();
+    const byLink = new Map<string, Record<BindType, AssignedMessage[]>>();
     for (const message of dispatched) {
       if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
       const type = message.consumer.attributes.exclusive ? 'bindExclusive' : 'bind';
@@ -187,9 +189,9 @@ export class QueueBinder {
    * Proposes one binding. For the dispatcher, that is the link's settlement of the messages, like a client's ACK. A
    * message that cannot be bound gives its credit back.
    */
-  #bind(type: BindType, link: string, messages: readonly ForwardedQueueMessage[]): void {
+  #bind(type: BindType, link: string, messages: readonly AssignedMessage[]): void {
     const { dispatcher } = this.#context;
-    const settling: ForwardedQueueMessage[] = [];
+    const settling: AssignedMessage[] = [];
     for (const message of messages) {
       const { consumer, queue, position } = message;
       // If the link's consumer is gone by now, another consumer may hold the message.
@@ -203,7 +205,7 @@ export class QueueBinder {
 
     // The log accepts nothing now. The link's consumers keep the messages, and a later turn tries again.
     for (const { queue, position } of settling) dispatcher.cancelSettlement(queue, position);
-    this.#linkConsumers?.restoreForwarded(settling);
+    this.#linkConsumers?.restoreAssigned(settling);
   }
 
   /** Advances the searches, and updates the links' consumers for some of the queues that need it. */
@@ -235,29 +237,32 @@ export class QueueBinder {
    * become a dead letter stays in its queue, because no consumer has had it.
    */
   #handleRefused(queue: string, position: number, broker: string): void {
-    const { options, state, settlements } = this.#context;
+    const { options, state } = this.#context;
     const policy = options.policyOf(queue);
-    const { maxDeliveries, deadLetterQueue } = policy;
     const list = state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return;
 
-    // After `find`, the list describes that message. `count` is the number of its counted deliveries. `deadLetter` is
-    // not null if it is a dead letter already, and it does not become one again.
-    const { count, size, deadLetter } = list;
-    // True if the message is not persistent, and the policy makes no dead letters of such messages.
-    const isDropped = dropsNonPersistent(list, policy);
+    // After `find`, the list describes that message.
+    const { count: deliveries, size, deadLetter } = list;
+    // The message is not persistent, and the policy makes no dead letters of such messages.
+    const endsByDrop = dropsNonPersistent(list, policy);
     // Deliveries that ended with a lost connection are not a reason to destroy a message.
-    const isExhausted = count - (isDropped ? list.found.lostConnections : 0) >= maxDeliveries;
-    // `settlements.propose` logs that the message leaves its queue, and returns null if it has proposed nothing.
-    let settled: number | null = null;
-    if (isExhausted && isDropped) settled = settlements.propose(queue, [position], 'dropped');
-    else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {
-      const error = `broker ${broker} has refused it, probably for its size`;
-      const reason = joinDeadLetterReason('max-deliveries', error);
-      settled = settlements.propose(queue, [position], { to: deadLetterQueue, reason });
+    const isExhausted = deliveries - (endsByDrop ? list.found.lostConnections : 0) >= policy.maxDeliveries;
+    if (isExhausted) {
+      // A dead letter does not become one again.
+      const deadLetterQueue = deadLetter === null && policy.deadLetterQueue !== queue ? policy.deadLetterQueue : null;
+      const isLeaving = endsByDrop
+        ? this.#context.settlements.propose(queue, [position], 'dropped') !== null
+        : deadLetterQueue !== null && this.#proposeDeadLetter(queue, position, deadLetterQueue, broker);
+      if (isLeaving) return;
     }
-    // `settled` null: no removal was proposed, so the message stays, and would otherwise be sent again at once.
-    if (settled === null && (isExhausted || count >= quickTransfersMax))
-      this.#refused.add({ queue, position, broker, size });
+    // The message stays, and would be sent again at once without a pause.
+    if (isExhausted || deliveries >= quickTransfersMax) this.#refused.add({ queue, position, broker, size });
+  }
+
+  /** False: nothing was proposed. */
+  #proposeDeadLetter(queue: string, position: number, to: string, broker: string): boolean {
+    const reason = joinDeadLetterReason('max-deliveries', `broker ${broker} has refused it, probably for its size`);
+    return this.#context.settlements.propose(queue, [position], { to, reason }) !== null;
   }
 }

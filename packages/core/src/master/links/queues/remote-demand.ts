@@ -18,6 +18,12 @@ export interface ChosenLinkCredit {
   readonly creditKey: string | null;
 }
 
+/** The link does not take the message yet. The dispatcher must offer it again at this time. */
+type NotBeforeMs = number;
+
+/** A link's answer to an offered message. Null: it does not take the message now, and can name no time. */
+export type LinkChoice = ChosenLinkCredit | NotBeforeMs | null;
+
 /** All demand for a queue behind one link. The dispatcher treats it as one consumer. */
 export interface RemoteConsumer {
   readonly link: string;
@@ -77,11 +83,8 @@ export interface RemoteDemand {
    * it can.
    */
   hasCapacity(queue: string, link: string): boolean;
-  /**
-   * Asks whether the link takes the message now, without using any credit. Returns the credit that the message would
-   * use if so, and null if not. A number means "not yet": it is the time at which to ask again.
-   */
-  choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
+  /** Asks whether the link takes the message now, without using any credit. */
+  choose(message: OfferedMessage, link: string): LinkChoice;
   /** True if a consumer behind the link selects the message, so that the link takes it as soon as it has credit. */
   isWantedBehind(message: OfferedMessage, link: string): boolean;
   /** Uses the credit that `choose` has returned, once the message is assigned to the link. */

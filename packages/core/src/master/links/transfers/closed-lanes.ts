@@ -15,13 +15,13 @@ interface SeriesLanes {
    * The number of each closed lane's last refused transfer, by the names from `lanesOf`. Invariant: the map is in
    * ascending order of these numbers.
    */
-  readonly refused: Map<string, number>;
+  readonly lastRefusedByLane: Map<string, number>;
   /**
    * The number of each closed shared lane's last refused transfer, in any order. The lane's name is the list of its
    * topics and patterns, which `splitComposite` takes apart.
    */
-  readonly shared: Map<string, number>;
-  /** The keys of `shared`, by their topics and patterns. */
+  readonly lastRefusedBySharedLane: Map<string, number>;
+  /** The closed shared lanes, by their topics and patterns. */
   readonly sharedByTopic: DestinationIndex<string>;
   /** The shared lanes that each refused transfer has closed, by its number, the lowest first. */
   readonly sharedByNumber: Map<number, readonly string[]>;
@@ -54,8 +54,8 @@ export class ClosedLanes {
 
   /** Whether the transfer must be refused, even if there is room for it. */
   holdsBack(transfer: ReceivedTransfer): boolean {
-    const refused = this.#find(transfer.series)?.refused;
-    return refused !== undefined && lanesOf(transfer).some((lane) => couldOvertake(transfer, refused.get(lane) ?? 0));
+    const closed = this.#find(transfer.series)?.lastRefusedByLane;
+    return closed !== undefined && lanesOf(transfer).some((lane) => couldOvertake(transfer, closed.get(lane)));
   }
 
   /** Returns the shared lanes that hold back a transfer for this broker. */
@@ -63,7 +63,7 @@ export class ClosedLanes {
     const lanes = this.#find(transfer.series);
     if (lanes === undefined) return [];
     const closed = [...lanes.sharedByTopic.find(transfer.message.destination)];
-    return closed.filter((lane) => couldOvertake(transfer, lanes.shared.get(lane)!));
+    return closed.filter((lane) => couldOvertake(transfer, lanes.lastRefusedBySharedLane.get(lane)));
   }
 
   /** Returns the shared lanes that these refusals have closed, for the answer to the sender. */
@@ -80,32 +80,40 @@ export class ClosedLanes {
   }
 
   /**
-   * Call it when the log has accepted the entry that stores or refuses the transfer. `shared`: the shared lanes that
-   * its refusal closes. Only the refusal `destination`, which means a lack of room, closes lanes.
+   * Call it when the log has accepted the entry that stores or refuses the transfer. `sharedLanes`: those that its
+   * refusal closes. Only the refusal `destination`, which means a lack of room, closes lanes.
    */
-  note(transfer: ReceivedTransfer, shared: readonly string[]): void {
-    const { series, number, settled, refusal } = transfer;
+  note(transfer: ReceivedTransfer, sharedLanes: readonly string[]): void {
+    const { series, number, settled, refusal, isRetry } = transfer;
+    const closesLanes = refusal === 'destination';
     const known = this.#find(series);
-    if (known === undefined && refusal !== 'destination') return;
+    if (known === undefined && !closesLanes) return;
     const lanes = known ?? this.#add(series);
-    const { refused } = lanes;
+    const { lastRefusedByLane, lastRefusedBySharedLane } = lanes;
     for (const lane of lanesOf(transfer)) {
       // A repeated transfer from before the lane's last refusal changes nothing.
-      if (number <= (refused.get(lane) ?? 0)) continue;
-      // A lane that is refused again moves to the end of the map, whose order `forgetSettled` relies on.
-      if (refusal === 'destination' || transfer.isRetry === true) refused.delete(lane);
-      if (refusal === 'destination') refused.set(lane, number);
+      const isRepeated = number <= (lastRefusedByLane.get(lane) ?? 0);
+      if (isRepeated) continue;
+      if (closesLanes) {
+        // A lane that is refused again moves to the end of the map, whose order `openSettled` relies on.
+        lastRefusedByLane.delete(lane);
+        lastRefusedByLane.set(lane, number);
+      } else if (isRetry === true) {
+        // The retry opens its lane.
+        lastRefusedByLane.delete(lane);
+      }
     }
-    if (shared.length > 0) closeShared(lanes, shared, number);
-    forgetSettled(lanes, settled);
-    if (refused.size === 0 && lanes.shared.size === 0) this.#bySender.delete(receivedSeriesKey(series));
+    if (sharedLanes.length > 0) closeShared(lanes, sharedLanes, number);
+    openSettled(lanes, settled);
+    const areAllOpen = lastRefusedByLane.size === 0 && lastRefusedBySharedLane.size === 0;
+    if (areAllOpen) this.#bySender.delete(receivedSeriesKey(series));
   }
 
   #add(id: SeriesId): SeriesLanes {
     const lanes: SeriesLanes = {
       id,
-      refused: new Map(),
-      shared: new Map(),
+      lastRefusedByLane: new Map(),
+      lastRefusedBySharedLane: new Map(),
       sharedByTopic: new DestinationIndex(),
       sharedByNumber: new Map(),
     };
@@ -126,42 +134,43 @@ export class ClosedLanes {
   }
 }
 
-/** Whether the lane holds the transfer back. `refusedAs`: the number of the lane's last refused transfer; 0: none. */
-function couldOvertake({ number, settled, isRetry }: ReceivedTransfer, refusedAs: number): boolean {
+/** Whether a lane holds the transfer back. `lastRefused` undefined: the lane is open. */
+function couldOvertake({ number, settled, isRetry }: ReceivedTransfer, lastRefused: number | undefined): boolean {
+  if (lastRefused === undefined) return false;
   // The sender had already processed the refusal when it chose this message. So it has sent the refused messages
   // again before this one, or it does not have them any more.
-  if (refusedAs <= settled) return false;
+  if (lastRefused <= settled) return false;
   // If this broker's log is slow, the sender repeats its transfers. A repeated retry from before the lane's last
   // refusal must not open the lane again.
-  return isRetry !== true || number <= refusedAs;
+  const isNewRetry = isRetry === true && number > lastRefused;
+  return !isNewRetry;
 }
 
-function closeShared(
-  { shared, sharedByTopic, sharedByNumber }: SeriesLanes,
-  closed: readonly string[],
-  number: number,
-): void {
+function closeShared(lanes: SeriesLanes, closed: readonly string[], number: number): void {
+  const { lastRefusedBySharedLane, sharedByTopic, sharedByNumber } = lanes;
   // The entry of a repeated transfer has no effect, so its first refusal stands.
   if (sharedByNumber.has(number)) return;
   sharedByNumber.set(number, closed);
   for (const lane of closed) {
-    if (!shared.has(lane)) for (const topic of splitComposite(lane)) sharedByTopic.add(topic, lane);
-    shared.set(lane, Math.max(number, shared.get(lane) ?? 0));
+    const lastRefused = lastRefusedBySharedLane.get(lane);
+    if (lastRefused === undefined) for (const topic of splitComposite(lane)) sharedByTopic.add(topic, lane);
+    lastRefusedBySharedLane.set(lane, Math.max(number, lastRefused ?? number));
   }
 }
 
 /** Opens the lanes whose last refusal the sender has processed. */
-function forgetSettled({ refused, shared, sharedByTopic, sharedByNumber }: SeriesLanes, settled: number): void {
-  for (const [lane, refusedAs] of refused) {
-    if (refusedAs > settled) break;
-    refused.delete(lane);
+function openSettled(lanes: SeriesLanes, settled: number): void {
+  const { lastRefusedByLane, lastRefusedBySharedLane, sharedByTopic, sharedByNumber } = lanes;
+  for (const [lane, lastRefused] of lastRefusedByLane) {
+    if (lastRefused > settled) break;
+    lastRefusedByLane.delete(lane);
   }
   for (const [number, closed] of sharedByNumber) {
     if (number > settled) break;
     sharedByNumber.delete(number);
     // A lane that a later transfer has closed again stays closed.
-    for (const lane of closed.filter((one) => shared.get(one) === number)) {
-      shared.delete(lane);
+    for (const lane of closed.filter((one) => lastRefusedBySharedLane.get(one) === number)) {
+      lastRefusedBySharedLane.delete(lane);
       for (const topic of splitComposite(lane)) sharedByTopic.delete(topic, lane);
     }
   }

@@ -19,10 +19,10 @@ import type { LinkOverflow } from './link-overflows.ts';
 import type { TransferAdmission } from './transfer-admission.ts';
 
 /**
- * The capacity of `#overtaken`. If that set has forgotten a message, and the message is refused again, the topic's
+ * The capacity of `#oversized`. If that set has forgotten a message, and the message is refused again, the topic's
  * streams get a second gap for the same message.
  */
-const overtakenMax = 10_000;
+const oversizedMax = 10_000;
 const noQueues: readonly string[] = [];
 
 /**
@@ -42,11 +42,12 @@ export class TransferWriter {
   readonly #context: MasterContext;
   /** Learns of each message for a queue, because the credit that this broker grants depends on what has arrived. */
   readonly #capacity: LocalCapacityTracker;
-  readonly #now: () => number;
+  /** The time of the links. Unlike `#context.now`, which dates messages, it ignores `lockstep clocks set`. */
+  readonly #steadyMs: () => number;
   readonly #admission: TransferAdmission;
   readonly #overflows: LinkOverflows;
   /** The topic messages that were refused for their size, by topic, origin and number. */
-  readonly #overtaken = new RecentMap<string>(overtakenMax);
+  readonly #oversized = new RecentMap<string>(oversizedMax);
   readonly #unstored: UnstoredMessages;
 
   constructor(
@@ -54,11 +55,11 @@ export class TransferWriter {
     admission: TransferAdmission,
     capacity: LocalCapacityTracker,
     unstored: UnstoredMessages,
-    now: () => number,
+    steadyMs: () => number,
   ) {
     this.#context = context;
     this.#capacity = capacity;
-    this.#now = now;
+    this.#steadyMs = steadyMs;
     this.#admission = admission;
     this.#overflows = new LinkOverflows(context.options.monotonicMs);
     this.#unstored = unstored;
@@ -74,8 +75,8 @@ export class TransferWriter {
    * `gap:true` with its first message that was sent at `fromMs` or later. False: the log accepts nothing now.
    */
   reportGap(host: string, fromMs: number): boolean {
-    // The time of the links ignores `lockstep clocks set`, and that of the messages does not.
-    const sentFromMs = fromMs + this.#context.now() - this.#now();
+    // Converts the time of the links into that of the messages.
+    const sentFromMs = fromMs + this.#context.now() - this.#steadyMs();
     return this.#proposeGap(host, [], [sentFromMs]);
   }
 
@@ -113,7 +114,7 @@ export class TransferWriter {
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
-    const message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
+    const message = this.#resolveHome(withoutOldExpiry(received.message, options.policyOf));
     let transfer = message === received.message ? received : { ...received, message };
     const { destination, home } = message;
 
@@ -142,13 +143,13 @@ export class TransferWriter {
    * Records a gap in the topic's streams for a message that is refused for its size. The sender tries that message
    * again, but lets later messages overtake it.
    */
-  #noteOvertaken({ destination, origin, to }: ForwardedMessage): void {
+  #noteOversized({ destination, origin, to }: ForwardedMessage): void {
     const { state, streams } = this.#context;
     // Each entry of `to` is a broker, and the message's number for that broker.
-    const mine = to.find(([broker]) => broker === state.links.self.broker);
+    const ownNumber = to.find(([broker]) => broker === state.links.self.broker)?.[1];
     // No stream stores the message. A *stream* keeps messages for several readers, and a *gap* tells them of a loss.
     const isRetained = false;
-    if (mine !== undefined && this.#overtaken.add(`${destination} ${origin} ${mine[1]}`))
+    if (ownNumber !== undefined && this.#oversized.add(`${destination} ${origin} ${ownNumber}`))
       streams.noteMissed(destination, isRetained);
   }
 
@@ -173,24 +174,25 @@ export class TransferWriter {
     const { options, limits, proposer, router } = this.#context;
     const { destination } = transfer.message;
     const route = priced.destination;
-    let { refusal } = transfer;
-    let command = receiveMessageCommand(transfer, route, this.#now());
+    let command = receiveMessageCommand(transfer, route, this.#steadyMs());
     // A message within its own limit can still be too large, because the command adds the message's path and the queues
     // that get it.
-    if (command.length > options.commandBytesMax) {
-      refusal = 'message';
-      command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now());
-    }
+    const isCommandTooLarge = command.length > options.commandBytesMax;
+    const loggedRefusal = isCommandTooLarge ? 'message' : transfer.refusal;
+    if (isCommandTooLarge)
+      command = receiveMessageCommand({ ...transfer, refusal: loggedRefusal }, route, this.#steadyMs());
+    const isStored = loggedRefusal === null;
 
     // The proposer releases this reservation if the log does not accept the command.
-    if (refusal === null) limits.reserve(priced);
+    if (isStored) limits.reserve(priced);
     const position = proposer.propose([command]);
     if (position === null) return false;
 
     // The lanes need not know of a refusal for the command's size, because only a lack of room closes a lane.
     this.#admission.noteProposed(transfer, priced);
-    if (refusal === 'message') this.#noteOvertaken(transfer.message);
-    if (refusal !== null) return true;
+    if (loggedRefusal === 'message') this.#noteOversized(transfer.message);
+    if (!isStored) return true;
+
     if (isTopic(destination)) {
       this.#unstored.noteStored(position);
       for (const queue of missedQueues) this.#overflows.count(queue, transfer.series.broker);
@@ -207,7 +209,7 @@ export class TransferWriter {
    * broker and queue as its `home`. Returns the message with the home as its original destination, or without the home
    * if that is invalid.
    */
-  #withOrigin(message: ForwardedMessage): ForwardedMessage {
+  #resolveHome(message: ForwardedMessage): ForwardedMessage {
     const { destination, deadLetter, home } = message;
     if (!home) return message;
     const originalDestination = isNamedQueue(destination) ? originOf(this.#context.state, home) : null;
