@@ -14,6 +14,7 @@ export interface Lane {
   readonly addressee: string;
 }
 
+/** The addressee of a queue's lane. No broker has this id. */
 export const unaddressed = '';
 
 /** A lane whose messages the remote broker refuses. */
@@ -42,11 +43,10 @@ export interface OpenTransfers {
 const staleMs = 5000;
 /** Shortest time between two searches for pauses that have ended. */
 const searchEveryMs = 20;
-/**
- * How many lanes of one addressee may send a second or later retry within the shortest pause. Each retry that passes
- * allows two more.
- */
+/** How many lanes of one addressee may send a second or later retry within the shortest pause. */
 const retriesPerPause = 50;
+/** Each retry that passes allows this many more. */
+const retriesPerStoredRetry = 2;
 /**
  * With more held lanes than this, retries take no turns, and a lane without messages is forgotten after `staleMs`
  * instead of after the longest pause. Only a retry shows whether a lane's messages have expired. Without this limit,
@@ -56,34 +56,43 @@ const crowdedFrom = 25_000;
 
 const noHolds: readonly Hold[] = [];
 
-/** The state of a lane that was refused lately. The lane is *held*, and sends nothing, while `left` is 0. */
+/** The smallest round after a retry. */
+const resumedRoundMin = 2;
+
+/**
+ * How far a lane has recovered from its last refusal.
+ *
+ * - `refused`: its retry is still to come.
+ * - `retrying`: its present round is the retry alone.
+ * - `growing`: the retry was stored, and each round has twice as many messages as the one before.
+ * - `unlimited`: it sends without rounds.
+ */
+type Recovery = 'refused' | 'retrying' | 'growing' | 'unlimited';
+
+/** The state of a lane that was refused lately. */
 interface Hold extends Lane {
   /** The topics and patterns of a shared lane; null: the lane has one destination. */
   readonly topics: readonly string[] | null;
   /** The destination of the message whose refusal has last stopped the lane. */
   refusedDestination: string;
+  recovery: Recovery;
+  /** While `growing`, the number of messages in the present round. Before that, the number for the first such round. */
+  roundSize: number;
+  /** How many more messages the link may choose in this round. The lane is *held* while there are none. */
+  messagesLeft: number;
   /**
-   * The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. Infinity: the lane
-   * sends without rounds.
+   * The length of the last pause; null: the lane has had none. A topic message for several brokers is one transfer, a
+   * *common copy*. Its refusal does not show which of them lacks room, and so causes no first pause.
    */
-  round: number;
-  /** How many messages of the present round the link has not chosen yet. */
-  left: number;
-  /** The size of the round after the retry: half of the round that was last refused, and at least 2. */
-  resumedRound: number;
-  /**
-   * The length of the last pause; 0: only *copies* for several brokers were refused, each a single transfer of a topic
-   * message that is in the lanes of all these brokers.
-   */
-  pauseMs: number;
+  pauseMs: number | null;
   /** When the pause ends, or has ended. */
-  retryMs: number;
+  retryAtMs: number;
   /** The time of the last refusal. */
-  refusedMs: number;
+  refusedAtMs: number;
   /** Chooses the length of each pause from how many messages were stored since the last one. */
   readonly pace: LanePace;
-  /** The refusal that has stopped the lane, until its pause is chosen; null: there is none. */
-  refusal: { readonly atMs: number; readonly wasRetry: boolean } | null;
+  /** The refusal that has stopped the lane, until `choosePause` has handled it; null: there is none. */
+  pendingRefusal: { readonly atMs: number; readonly wasRetry: boolean } | null;
 }
 
 /**
@@ -103,14 +112,14 @@ interface Hold extends Lane {
  */
 export class HeldLanes {
   readonly #pause: ReconnectDelay;
-  readonly #roundMax: number;
+  readonly #roundMax: number | null;
   /** By addressee, then destination. No inner map is empty. */
   readonly #holds = new Map<string, Map<string, Hold>>();
   /** The shared lanes among `#holds`, by their topics and patterns. */
   readonly #shared = new DestinationIndex<Hold>();
   /**
-   * A hold whose `left` is 0 passes these three in order. It is stopped until the next `advance`. It is then settling
-   * until its transfers have their answers. After a refusal, it is finally pausing until `retryMs`.
+   * A held lane passes these three in order. It is stopped until the next `advance`. It is then settling until its
+   * transfers have their answers. After a refusal, it is finally pausing until `retryAtMs`.
    */
   readonly #stopped = new Set<Hold>();
   readonly #settling = new Map<Hold, OpenTransfers>();
@@ -124,10 +133,10 @@ export class HeldLanes {
 
   /**
    * `pause`: the usual first pause (`ms`), and the longest one (`msMax`). `roundMax`: once a lane's round would exceed
-   * this many messages, the lane sends without rounds. With 0 it never has rounds, and each refusal counts as that of a
-   * retry.
+   * this many messages, the lane sends without rounds. With null it never has rounds, and each refusal counts as that
+   * of a retry.
    */
-  constructor(pause: ReconnectDelay, roundMax: number) {
+  constructor(pause: ReconnectDelay, roundMax: number | null) {
     this.#pause = pause;
     this.#roundMax = roundMax;
   }
@@ -153,26 +162,29 @@ export class HeldLanes {
       // A lane without the refused message would not keep the link from sending that message again at once.
       const holds = this.#findAll(destination, addressee).filter((hold) => named.includes(hold));
       for (const hold of holds.length > 0 ? holds : [holdOf(destination)])
-        this.#refuse(hold, destination, addressees.length === 1, nowMs);
+        this.#refuse(hold, destination, addressees.length > 1, nowMs);
     }
   }
 
-  #refuse(hold: Hold, destination: string, isOnlyAddressee: boolean, nowMs: number): void {
-    hold.refusedMs = nowMs;
+  #refuse(hold: Hold, destination: string, isCommonCopy: boolean, nowMs: number): void {
+    hold.refusedAtMs = nowMs;
     hold.pace.noteRefused();
     // Of several messages that were in flight together, only the first refusal counts.
-    if (hold.round === 0) return;
+    if (hold.recovery === 'refused') return;
     hold.refusedDestination = destination;
-    const wasRetry = hold.round === 1 || this.#roundMax === 0;
-    // A copy for several brokers does not show which of them lacks room. Their separate retries will show it, so they
-    // need no long pause.
-    if (isOnlyAddressee) hold.refusal = { atMs: nowMs, wasRetry };
-    else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
     // After its retry, the lane goes on with half of the round that was refused.
-    if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
-    // `advance` chooses the pause when it knows how many messages were stored.
-    hold.retryMs = nowMs + (isOnlyAddressee ? this.#pause.ms : hold.pauseMs);
-    hold.round = 0;
+    if (hold.recovery === 'growing') hold.roundSize = Math.max(resumedRoundMin, hold.roundSize >> 1);
+    else if (hold.recovery === 'unlimited') hold.roundSize = resumedRoundMin;
+    if (isCommonCopy) {
+      // The separate retries of its brokers will show which of them lacks room, so they need no long pause.
+      if (hold.pauseMs !== null) hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
+      hold.retryAtMs = nowMs + (hold.pauseMs ?? 0);
+    } else {
+      // This time is provisional. `advance` chooses the pause when it knows how many messages were stored.
+      hold.retryAtMs = nowMs + this.#pause.ms;
+      hold.pendingRefusal = { atMs: nowMs, wasRetry: hold.recovery === 'retrying' || this.#roundMax === null };
+    }
+    hold.recovery = 'refused';
     this.#stop(hold);
   }
 
@@ -180,32 +192,32 @@ export class HeldLanes {
   spend(destination: string, addressee: string): void {
     for (const hold of this.#findAll(destination, addressee)) {
       hold.pace.noteSent();
-      if (--hold.left === 0) this.#stop(hold);
+      if (--hold.messagesLeft === 0) this.#stop(hold);
     }
   }
 
   /** Whether the link must choose no message of the destination now. `advance` reports when a lane's hold ends. */
   isHeld(destination: string, addressee: string): boolean {
-    return this.#findAll(destination, addressee).some(({ left }) => left === 0);
+    return this.#findAll(destination, addressee).some(({ messagesLeft }) => messagesLeft === 0);
   }
 
   /** Returns a shared lane that holds the topic now. */
   findHeldShared(topic: string, addressee: string): Lane | undefined {
-    return this.#findAll(topic, addressee).find(({ topics, left }) => topics !== null && left === 0);
+    return this.#findAll(topic, addressee).find((hold) => hold.topics !== null && hold.messagesLeft === 0);
   }
 
   /** Like `isHeld`, for this lane alone. */
   isLaneHeld({ destination, addressee }: Lane): boolean {
-    return this.#find(destination, addressee)?.left === 0;
+    return this.#find(destination, addressee)?.messagesLeft === 0;
   }
 
   /** Whether the destination's next message, or the one that is being sent, is the retry of a lane. */
   isRetrying(destination: string, addressee: string): boolean {
-    return this.#findAll(destination, addressee).some(({ round }) => round === 1);
+    return this.#findAll(destination, addressee).some(({ recovery }) => recovery === 'retrying');
   }
 
   isPaused(destination: string, addressee: string, nowMs: number): boolean {
-    return this.#findAll(destination, addressee).some(({ retryMs }) => retryMs > nowMs);
+    return this.#findAll(destination, addressee).some(({ retryAtMs }) => retryAtMs > nowMs);
   }
 
   /**
@@ -226,16 +238,15 @@ export class HeldLanes {
     for (const hold of this.#stopped) this.#settling.set(hold, transfers);
     this.#stopped.clear();
     for (const [hold, awaited] of this.#settling) {
-      // The holds are in the order in which they have stopped, so the first one that must wait ends the loop. A chosen
-      // message that was gone before the log numbered it gets no number, so `last` can fall.
-      if (awaited.series === transfers.series && transfers.settled < Math.min(awaited.last, transfers.last)) break;
+      // The holds are in the order in which they have stopped, so the first one that must wait ends the loop.
+      if (!hasAnswers(awaited, transfers)) break;
       this.#settling.delete(hold);
       choosePause(hold);
       // The lane goes on at once if nothing of its round was refused, or if the refusal needs no pause.
-      if (hold.round > 0 || hold.pauseMs === 0) released.push(this.#beginRound(hold));
+      if (hold.recovery !== 'refused' || hold.pauseMs === null) released.push(this.#beginRound(hold));
       else {
         this.#pausing.add(hold);
-        this.dueMs = Math.min(this.dueMs, hold.retryMs);
+        this.dueMs = Math.min(this.dueMs, hold.retryAtMs);
       }
     }
     if (nowMs >= Math.max(this.dueMs, this.#searchedMs + searchEveryMs)) {
@@ -247,16 +258,13 @@ export class HeldLanes {
   }
 
   /**
-   * Lists the lanes whose retry has not passed yet: it is still to come, or has been due for less than `staleMs`. Lanes
-   * without a pause are left out, because their refusal may have been for another broker.
+   * Lists the lanes whose retry has not passed yet. Lanes without a pause are left out, because their refusal may have
+   * been for another broker.
    */
   list(nowMs: number): readonly RefusedLane[] {
     return [...this.#all()]
-      .filter(
-        ({ round, pauseMs, refusal, retryMs }) =>
-          (pauseMs > 0 || refusal !== null) && (round === 0 || (round === 1 && retryMs + staleMs > nowMs)),
-      )
-      .map(({ refusedDestination: destination, addressee, retryMs, topics }) => ({
+      .filter((hold) => (hold.pauseMs !== null || hold.pendingRefusal !== null) && awaitsRetry(hold, nowMs))
+      .map(({ refusedDestination: destination, addressee, retryAtMs: retryMs, topics }) => ({
         destination,
         addressee,
         retryMs,
@@ -264,25 +272,30 @@ export class HeldLanes {
       }));
   }
 
-  /**
-   * Lets the lane send its next round. After a refusal, that is the retry. After the retry, it has `resumedRound`
-   * messages, and each later one has twice as many as the one before. A round above `#roundMax` becomes Infinity.
-   */
+  /** Lets the lane send its next round. Its last round has all its answers. */
   #beginRound(hold: Hold): Hold {
-    let round = Math.max(1, 2 * hold.round);
-    if (hold.round === 1 && hold.pauseMs === 0) {
-      // Only a copy for several brokers was refused, and this lane's own retry has passed at once. So it was another of
-      // those brokers that lacked room.
-      this.#forget(hold);
-    } else if (hold.round === 1) {
-      round = hold.resumedRound;
-      this.#allowRetries(hold.addressee, 2);
-      // A paused lane that waits for its turn may use these retries now.
-      if (this.#pausing.size > 0) this.dueMs = 0;
+    if (hold.recovery === 'refused') {
+      hold.recovery = 'retrying';
+    } else if (hold.recovery === 'retrying') {
+      hold.recovery = 'growing';
+      this.#handleStoredRetry(hold);
+    } else {
+      hold.roundSize *= 2;
     }
-    hold.round = round > this.#roundMax ? Infinity : round;
-    hold.left = hold.round;
+    const size = hold.recovery === 'retrying' ? 1 : hold.roundSize;
+    const hasRounds = this.#roundMax !== null && size <= this.#roundMax;
+    if (!hasRounds) hold.recovery = 'unlimited';
+    hold.messagesLeft = hasRounds ? size : Infinity;
     return hold;
+  }
+
+  #handleStoredRetry(hold: Hold): void {
+    // Only a common copy was refused, and this lane's own retry has passed at once. So it was another of the copy's
+    // brokers that lacked room.
+    if (hold.pauseMs === null) return this.#forget(hold);
+    this.#allowRetries(hold.addressee, retriesPerStoredRetry);
+    // A paused lane that waits for its turn may use these retries at once.
+    if (this.#pausing.size > 0) this.dueMs = 0;
   }
 
   /**
@@ -298,14 +311,15 @@ export class HeldLanes {
     let nextMs = Infinity;
     for (const hold of this.#pausing) {
       // Only refused retries make a pause longer than the usual first one.
-      const takesTurns = hold.pauseMs > this.#pause.ms && this.#pausing.size <= crowdedFrom;
-      if (hold.retryMs > nowMs) nextMs = Math.min(nextMs, hold.retryMs);
+      const wasRetryRefused = hold.pauseMs! > this.#pause.ms;
+      const takesTurns = wasRetryRefused && this.#pausing.size <= crowdedFrom;
+      if (hold.retryAtMs > nowMs) nextMs = Math.min(nextMs, hold.retryAtMs);
       else if (takesTurns && this.#allowedRetries.get(hold.addressee) === 0)
         nextMs = Math.min(nextMs, this.#allowedUntilMs);
       else {
         if (takesTurns) this.#allowRetries(hold.addressee, -1);
         this.#pausing.delete(hold);
-        hold.retryMs = nowMs;
+        hold.retryAtMs = nowMs;
         released.push(this.#beginRound(hold));
       }
     }
@@ -324,9 +338,9 @@ export class HeldLanes {
     const keptMs = this.size > crowdedFrom ? 0 : this.#pause.msMax;
     let nextMs = Infinity;
     for (const hold of this.#all()) {
-      const forgetMs = Math.max(hold.retryMs + staleMs, hold.refusedMs + keptMs);
+      const forgetMs = Math.max(hold.retryAtMs + staleMs, hold.refusedAtMs + keptMs);
       if (nowMs < forgetMs) nextMs = Math.min(nextMs, forgetMs);
-      else if (hold.left === 0) nextMs = Math.min(nextMs, nowMs + staleMs);
+      else if (hold.messagesLeft === 0) nextMs = Math.min(nextMs, nowMs + staleMs);
       else {
         this.#forget(hold);
         released.push(hold);
@@ -336,7 +350,7 @@ export class HeldLanes {
   }
 
   #stop(hold: Hold): void {
-    hold.left = 0;
+    hold.messagesLeft = 0;
     this.#settling.delete(hold);
     this.#pausing.delete(hold);
     this.#stopped.add(hold);
@@ -362,10 +376,20 @@ export class HeldLanes {
    */
   #add(destination: string, addressee: string, refusedDestination: string, nowMs: number): Hold {
     const topics = destination === refusedDestination ? null : splitComposite(destination);
-    const lane = { destination, addressee, topics, refusedDestination };
-    const rounds = { round: Infinity, left: Infinity, resumedRound: 2 };
-    const pauses = { pauseMs: 0, retryMs: nowMs, refusedMs: nowMs, pace: new LanePace(this.#pause), refusal: null };
-    const hold = { ...lane, ...rounds, ...pauses };
+    const hold: Hold = {
+      destination,
+      addressee,
+      topics,
+      refusedDestination,
+      recovery: 'unlimited',
+      roundSize: resumedRoundMin,
+      messagesLeft: Infinity,
+      pauseMs: null,
+      retryAtMs: nowMs,
+      refusedAtMs: nowMs,
+      pace: new LanePace(this.#pause),
+      pendingRefusal: null,
+    };
     for (const topic of topics ?? []) this.#shared.add(topic, hold);
     this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(destination, hold));
     this.dueMs = Math.min(this.dueMs, nowMs + this.#pause.msMax);
@@ -386,11 +410,22 @@ export class HeldLanes {
   }
 }
 
+/** Whether the transfers that were open as `awaited` are all settled, or their series has ended. */
+function hasAnswers(awaited: OpenTransfers, present: OpenTransfers): boolean {
+  // A chosen message that was gone before the log numbered it gets no number, so `last` can fall.
+  return awaited.series !== present.series || present.settled >= Math.min(awaited.last, present.last);
+}
+
+/** Whether the lane's retry is still to come, or has been due for less than `staleMs`. */
+function awaitsRetry({ recovery, retryAtMs }: Hold, nowMs: number): boolean {
+  return recovery === 'refused' || (recovery === 'retrying' && nowMs < retryAtMs + staleMs);
+}
+
 /** Sets the pause for the refusal that has stopped the lane, if any. The pause counts from the time of that refusal. */
 function choosePause(hold: Hold): void {
-  if (hold.refusal === null) return;
-  const { atMs, wasRetry } = hold.refusal;
-  hold.refusal = null;
+  if (hold.pendingRefusal === null) return;
+  const { atMs, wasRetry } = hold.pendingRefusal;
+  hold.pendingRefusal = null;
   hold.pauseMs = hold.pace.nextPause(hold.pauseMs, wasRetry, atMs);
-  hold.retryMs = atMs + hold.pauseMs;
+  hold.retryAtMs = atMs + hold.pauseMs;
 }

@@ -7,9 +7,13 @@ const gainMin = 1.2;
 const lengthening = 2.5;
 /** A short pause grows by this factor after a refused retry, so that it is back at the usual length after three. */
 const shortBackoff = 4;
-/** A lane that gains nothing from a short pause tries one ever more rarely, at last after this many cycles. */
+/**
+ * A lane that gains nothing from a short pause *rests*: it keeps the usual pause for some cycles. Each further rest has
+ * this many times more cycles, up to the limit.
+ */
+const restGrowth = 4;
 const restCyclesMax = 32;
-/** Such a lane tries again at once if its rate grows by this factor. */
+/** A lane ends its rest at once if its rate grows by this factor. */
 const recoveryGain = 1.5;
 
 /**
@@ -37,10 +41,13 @@ export class LanePace {
   #cycleStartMs = 0;
   /** The messages of this cycle that were sent and not refused. */
   #stored = 0;
-  /** The rate of the last cycle, in messages per millisecond, if it has shortened the pause; otherwise 0. */
+  /** The rate before the last cycle's pause was halved, in messages per millisecond; 0 if that pause was not halved. */
   #rateToBeat = 0;
-  /** After a short pause has failed: how many cycles keep the usual one, how many are left, and the rate before. */
-  #rest = { cycles: 1, left: 0, rate: 0 };
+  /** The length of the last rest, and how much of it is left. */
+  #restCycles = 1;
+  #restCyclesLeft = 0;
+  /** The rate that ends the present rest early. */
+  #recoveredRate = Infinity;
 
   constructor(usual: ReconnectDelay) {
     this.#usual = usual;
@@ -56,35 +63,49 @@ export class LanePace {
 
   /**
    * Ends a cycle, and returns the next pause. Call it when all its transfers have their answers. `lastMs`: the last
-   * pause; 0: there was none. `refusedMs`: the time of the cycle's first refusal.
+   * pause; null: there was none. `refusedMs`: the time of the cycle's first refusal.
    */
-  nextPause(lastMs: number, wasRetryRefused: boolean, refusedMs: number): number {
+  nextPause(lastMs: number | null, wasRetryRefused: boolean, refusedMs: number): number {
     const { ms, msMax } = this.#usual;
     const rate = this.#stored / Math.max(1, refusedMs - this.#cycleStartMs);
     const rateToBeat = this.#rateToBeat;
     this.#cycleStartMs = refusedMs;
     this.#stored = 0;
     this.#rateToBeat = 0;
-    // These three cases have the usual pauses: the first refusal, a queue that stays full, and its first room.
-    if (lastMs === 0) return ms;
-    if (lastMs >= ms && wasRetryRefused) return Math.max(ms, Math.min(2 * lastMs, msMax));
+
+    if (lastMs === null) return ms;
+    if (wasRetryRefused) {
+      const wasShort = lastMs < ms;
+      // After a usual or longer pause, the queue is still full, so the pause doubles.
+      return wasShort ? this.#lengthen(shortBackoff * lastMs, rateToBeat) : Math.max(ms, Math.min(2 * lastMs, msMax));
+    }
+    // The queue has room again after a long time.
     if (lastMs > ms) return ms;
-    // The last pause was too short, or its shortening has gained nothing.
-    if (wasRetryRefused) return this.#lengthen(shortBackoff * lastMs, rateToBeat);
-    if (rate < gainMin * rateToBeat) return this.#lengthen(lengthening * lastMs, rateToBeat);
-    // The lane tries half the pause, unless it rests from a failed attempt.
-    if (rateToBeat > 0) this.#rest.cycles = 1;
-    if (this.#rest.left-- > 0 && rate < recoveryGain * this.#rest.rate) return ms;
-    this.#rest.left = 0;
+    const hasGainedNothing = rate < gainMin * rateToBeat;
+    if (hasGainedNothing) return this.#lengthen(lengthening * lastMs, rateToBeat);
+    // A halving has paid off, so the next rest is a short one again.
+    if (rateToBeat > 0) this.#restCycles = 1;
+    return this.#halveUnlessResting(lastMs, rate);
+  }
+
+  #halveUnlessResting(lastMs: number, rate: number): number {
+    const { ms } = this.#usual;
+    if (this.#restCyclesLeft > 0 && rate < this.#recoveredRate) {
+      this.#restCyclesLeft--;
+      return ms;
+    }
+    this.#restCyclesLeft = 0;
     this.#rateToBeat = rate;
     return Math.max(lastMs / 2, Math.min(shortPauseMsMin, ms));
   }
 
-  /** Returns the longer pause. If that reaches the usual one, the lane rests before it tries a short one again. */
-  #lengthen(pauseMs: number, rate: number): number {
+  /** Returns `pauseMs` if that is still short. Otherwise the lane begins a rest, and this returns the usual pause. */
+  #lengthen(pauseMs: number, rateToBeat: number): number {
     if (pauseMs < this.#usual.ms) return pauseMs;
-    const cycles = Math.min(4 * this.#rest.cycles, restCyclesMax);
-    this.#rest = { cycles, left: cycles, rate: rate || Infinity };
+    this.#restCycles = Math.min(restGrowth * this.#restCycles, restCyclesMax);
+    this.#restCyclesLeft = this.#restCycles;
+    // Without an earlier rate to compare with, the rest lasts for all its cycles.
+    this.#recoveredRate = rateToBeat === 0 ? Infinity : recoveryGain * rateToBeat;
     return this.#usual.ms;
   }
 }

@@ -13,9 +13,9 @@
 export class LinkCredit {
   /**
    * By credit key. `limit` and `sent` are totals since the connection began, or since the key was last closed.
-   * `reserved`: messages that are being bound. `granted`: see `lastGranted`.
+   * `reserved`: messages that are being bound. `afterGrant`: see `lastGranted`.
    */
-  readonly #byKey = new Map<string, { limit: number; sent: number; reserved: number; granted: number }>();
+  readonly #byKey = new Map<string, { limit: number; sent: number; reserved: number; afterGrant: number }>();
   #reserved = 0;
 
   /** Messages of any destination that are being bound to the series. */
@@ -26,8 +26,11 @@ export class LinkCredit {
   /** A limit never falls, so a late grant does no harm. */
   grant(creditKey: string, limit: number): void {
     const known = this.#byKey.get(creditKey);
-    if (known === undefined) this.#byKey.set(creditKey, { limit, sent: 0, reserved: 0, granted: limit });
-    else if (limit > known.limit) [known.limit, known.granted] = [limit, limit - known.sent];
+    if (known === undefined) this.#byKey.set(creditKey, { limit, sent: 0, reserved: 0, afterGrant: limit });
+    else if (limit > known.limit) {
+      known.limit = limit;
+      known.afterGrant = limit - known.sent;
+    }
   }
 
   close(creditKey: string): void {
@@ -36,7 +39,7 @@ export class LinkCredit {
 
   /** The credit that was available directly after the last grant. */
   lastGranted(creditKey: string): number {
-    return this.#byKey.get(creditKey)?.granted ?? 0;
+    return this.#byKey.get(creditKey)?.afterGrant ?? 0;
   }
 
   availableFor(creditKey: string): number {
@@ -100,22 +103,12 @@ export interface ReceiverCapacity {
   readonly isEnded?: boolean;
 }
 
-/** Upper limit of `KeyCredit.extra`, in messages. */
-const extraMax = 4000;
-
 /** State of one destination or pattern, in messages since the connection began. */
 interface KeyCredit {
   /** The last limit that was granted. */
   limit: number;
   received: number;
-  /** Credit beyond the clients' capacity, which keeps them busy while more messages travel. */
-  extra: number;
-  /**
-   * A *sample* is the time in which the credit that was granted at its start is used up. `extra` is adjusted at its
-   * end. `from`: messages in the log when it began; `to`: the limit granted then; `settled`: messages that clients had
-   * *settled*, or finished, then; `isShort`: clients have had to wait for messages since.
-   */
-  sample: { readonly from: number; readonly to: number; readonly settled: number; isShort: boolean };
+  readonly extra: ExtraCredit;
 }
 
 /**
@@ -142,56 +135,74 @@ export class GrantedCredit {
    * Returns the new limit; null while the remote broker has more than half of its credit left, so that not every
    * message causes a grant.
    */
-  updateLimit({
-    creditKey,
-    freeCapacity,
-    totalCapacity,
-    forwardable,
-    arriving,
-    queueRoom,
-  }: ReceiverCapacity): number | null {
+  updateLimit(capacity: ReceiverCapacity): number | null {
+    const { creditKey, freeCapacity, forwardable, arriving, queueRoom } = capacity;
     let known = this.#byKey.get(creditKey);
     if (known === undefined) {
       if (freeCapacity + forwardable === 0) return null;
-      known = { limit: 0, received: 0, extra: 0, sample: { from: 0, to: 0, settled: 0, isShort: false } };
+      known = { limit: 0, received: 0, extra: new ExtraCredit() };
       this.#byKey.set(creditKey, known);
     }
-    // The received messages that are in the log.
-    const stored = known.received - arriving;
-    // An estimate of the stored messages that the clients have finished: all, less those that still use capacity. A
-    // consumer that the dispatcher does not serve yet has no free capacity although it holds no messages, so the
-    // difference can be negative. Local messages use capacity too, and forwarded ones count as finished. The estimate
-    // serves only to see whether it has risen during the sample.
-    const settled = Math.max(0, stored - (totalCapacity - freeCapacity));
-    // `freeCapacity` is what remains after all local messages are delivered. If half of the capacity is still free
-    // although the clients have settled more messages, they work faster than messages arrive. That counts as waiting.
-    if (totalCapacity > 0 && freeCapacity * 2 >= totalCapacity && settled > known.sample.settled)
-      known.sample.isShort = true;
-    const isSampleOver = adjustExtra(known, stored, totalCapacity);
-    // Clients without free capacity do not wait for messages, so they get no `extra`.
-    const acceptable = freeCapacity + forwardable + (freeCapacity > 0 ? known.extra : 0);
+    const isSampleOver = known.extra.adjust(known.received - arriving, capacity);
+    // Clients without free capacity do not wait for messages, so they get no extra credit.
+    const acceptable = freeCapacity + forwardable + (freeCapacity > 0 ? known.extra.messages : 0);
     const credit = Math.max(0, Math.min(acceptable, queueRoom) - arriving);
     const limit = known.received + credit;
-    const isNew = limit > known.limit && known.limit - known.received <= credit / 2;
-    if (isNew) known.limit = limit;
-    if (isSampleOver) known.sample = { from: stored, to: known.limit, settled, isShort: false };
-    return isNew ? limit : null;
+    const unused = known.limit - known.received;
+    const isGrantDue = limit > known.limit && unused <= credit / 2;
+    if (isGrantDue) known.limit = limit;
+    if (isSampleOver) known.extra.beginSample(known.limit);
+    return isGrantDue ? limit : null;
   }
 }
 
+/** Upper limit of `ExtraCredit.messages`. */
+const extraMax = 4000;
+
 /**
- * Ends the sample once everything granted at its start is in the log, and adjusts `extra`. If clients settle their
- * messages and still wait for more, the round trip is too long for their capacity, so `extra` doubles; otherwise it
- * halves. Clients that settle nothing get no more than their capacity. Returns whether the sample has ended.
+ * Credit beyond the clients' capacity, which keeps them busy while more messages travel. It is adjusted after each
+ * *sample*: the time in which all messages that were granted at its start reach the log.
+ *
+ * If clients finish their messages and still wait for more, the round trip is too long for their capacity, so the extra
+ * credit doubles. Otherwise it halves. Clients that finish nothing thus get no more than their capacity.
  */
-function adjustExtra(known: KeyCredit, stored: number, totalCapacity: number): boolean {
-  const { sample } = known;
-  // A sample that began without unused credit must still see one more message. Otherwise each call would end a sample,
-  // and halve `extra`. The exception is `stored` 0: the empty first sample ends at once, so that the next one has the
-  // first limit.
-  if (stored < sample.to || (stored === sample.from && stored > 0)) return false;
-  known.extra = sample.isShort
-    ? Math.min(Math.max(totalCapacity, known.extra * 2), extraMax)
-    : Math.floor(known.extra / 2);
-  return true;
+class ExtraCredit {
+  messages = 0;
+  /** The received messages that are in the log, and an estimate of those that clients have finished. */
+  #stored = 0;
+  #finished = 0;
+  /** These two counts, and the granted limit, when the sample began. */
+  #start = { stored: 0, finished: 0, limit: 0 };
+  #haveClientsWaited = false;
+
+  /** Takes the present counts. True: the sample is over, and the caller must begin the next one. */
+  adjust(stored: number, { freeCapacity, totalCapacity }: ReceiverCapacity): boolean {
+    const start = this.#start;
+    this.#stored = stored;
+    // All stored messages, less those that still use capacity. A consumer that the dispatcher does not serve yet has no
+    // free capacity although it holds no messages, so the difference can be negative. Local messages use capacity too,
+    // and forwarded ones count as finished. It matters only whether the estimate has risen during the sample.
+    this.#finished = Math.max(0, stored - (totalCapacity - freeCapacity));
+    // `freeCapacity` is what remains after all local messages are delivered. If half of the capacity is still free
+    // although the clients have finished more messages, they work faster than messages arrive.
+    const isHalfFree = totalCapacity > 0 && freeCapacity * 2 >= totalCapacity;
+    if (isHalfFree && this.#finished > start.finished) this.#haveClientsWaited = true;
+
+    if (stored < start.limit) return false;
+    // A sample that began without unused credit must still see one more message. Otherwise each call would end a
+    // sample, and halve the extra credit. Only the empty first sample ends at once, so that the next has the first
+    // limit.
+    const hasSeenNothing = stored === start.stored;
+    if (hasSeenNothing && stored > 0) return false;
+    this.messages = this.#haveClientsWaited
+      ? Math.min(Math.max(totalCapacity, this.messages * 2), extraMax)
+      : Math.floor(this.messages / 2);
+    return true;
+  }
+
+  /** `limit`: the last one that was granted. */
+  beginSample(limit: number): void {
+    this.#start = { stored: this.#stored, finished: this.#finished, limit };
+    this.#haveClientsWaited = false;
+  }
 }

@@ -1,4 +1,4 @@
-import { compareSeries } from '@lockstep/core';
+import { compareSeries, recordNotRead, recordUnreadable } from '@lockstep/core';
 import type { BoundCopy, ForwardedMessage, LocalBroker, UnstoredMessage } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
@@ -27,9 +27,9 @@ const recordsPerReadMax = 64;
  *
  * Invariants:
  *
- * - `#waiting` leaves in order. A stored message stops all behind it until its record has been read from the log.
+ * - `#queued` leaves in order. A stored message stops all behind it until its record has been read from the log.
  * - No message overtakes the announcement of an earlier subscription to a topic. Announcements go in numbered
- *   *batches*, and a message stays in `#held` until its batch is sent.
+ *   *batches*, and a message is *held* in `#awaitingBatch` until its batch is sent.
  *
  * For example, a client subscribes to /topic/answers, and then sends a request. The subscription will be in batch 4, so
  * the request is held until then. Otherwise the reply could find no subscriber at the other broker, and be lost.
@@ -44,10 +44,10 @@ export class LinkOutbox {
   readonly #demand: NetworkDemand;
   readonly #connections: ConnectionPort;
   /** The actions from the index `#head` on are still to be sent. */
-  #waiting: SendAction[] = [];
+  #queued: SendAction[] = [];
   #head = 0;
-  /** Messages that wait for a batch of announcements, in order. They move to `#waiting` when that `batch` is sent. */
-  #held: { readonly action: SendAction; readonly batch: number }[] = [];
+  /** Messages that wait for a batch of announcements, in order. They move to `#queued` when that `batch` is sent. */
+  #awaitingBatch: { readonly action: SendAction; readonly batch: number }[] = [];
   readonly #unstored: UnstoredBuffer;
   readonly #gaps: OutboxGaps;
   readonly #pass = (message: ForwardedMessage): void => {
@@ -73,7 +73,7 @@ export class LinkOutbox {
 
   /** True if messages are held, so that the link should announce at once. */
   get awaitsAnnouncement(): boolean {
-    return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.neighbours.progressOf(this.#link)?.sentBatch ?? 0);
+    return (this.#awaitingBatch.at(-1)?.batch ?? 0) > (this.#demand.neighbours.progressOf(this.#link)?.sentBatch ?? 0);
   }
 
   get hasUnstored(): boolean {
@@ -83,9 +83,9 @@ export class LinkOutbox {
   /** Drops all messages, because the connection has ended. */
   clear(): void {
     this.#unstored.clear();
-    this.#waiting = [];
+    this.#queued = [];
     this.#head = 0;
-    this.#held = [];
+    this.#awaitingBatch = [];
   }
 
   /** False: the message is dropped. */
@@ -112,74 +112,72 @@ export class LinkOutbox {
    */
   push(action: SendAction): void {
     const progress = this.#demand.neighbours.progressOf(this.#link);
-    const message = action.type === 'send' ? action.message : null;
-    const isClientMessage = message === null;
-    const isEarly = isClientMessage && progress !== null && progress.awaitedBatch > progress.sentBatch;
+    const isClientMessage = action.type !== 'send';
     // The beginning and the end of a series keep their place among the transfers.
-    const isBehind = this.#held.length > 0 && (isClientMessage || message.type === 'begin' || message.type === 'end');
-    if (!isEarly && !isBehind) return void this.#waiting.push(action);
-    this.#held.push({ action, batch: progress?.awaitedBatch ?? 0 });
+    const keepsOrder = isClientMessage || action.message.type === 'begin' || action.message.type === 'end';
+    const wouldOvertakeDemand = isClientMessage && progress !== null && progress.awaitedBatch > progress.sentBatch;
+    const wouldOvertakeHeld = keepsOrder && this.#awaitingBatch.length > 0;
+    if (!wouldOvertakeDemand && !wouldOvertakeHeld) return void this.#queued.push(action);
+    this.#awaitingBatch.push({ action, batch: progress?.awaitedBatch ?? 0 });
   }
 
   /**
    * Sends all messages that are ready. Returns the number of a message that this master can't read from the log, or
    * null. It stops at a message that has to wait or is unreadable, and the next call begins with that one.
-   *
-   * A stored message takes the first case that fits:
-   *
-   * 1. It is not bound any more: it is skipped.
-   * 2. It is of a topic, and an earlier non-stored message may not leave yet: it waits.
-   * 3. Its record in the log is unreadable: its number is returned.
-   * 4. Its record is not in memory: it waits, and the next records are requested.
-   * 5. It is sent.
    */
   pump(): number | null {
-    if (this.#held.length > 0) this.#release(this.#demand.neighbours.progressOf(this.#link)?.sentBatch ?? 0);
-    while (this.#head < this.#waiting.length) {
-      const action = this.#waiting[this.#head]!;
-      if (action.type === 'send') this.#connections.send(this.#link, action.message);
-      else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
-      else {
-        // A message that is not bound any more was settled while it waited here. The receiver has it, so it is skipped.
-        // `copy` is what the replicated state has of the message: its log position, but not its bytes.
-        const bound = this.#local.state.seriesOf(this.#link);
-        const copy = bound?.at(action.number);
-        if (this.#local.checksInvariants && copy !== undefined)
-          assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
-        // A copy without `place` is of a topic. The non-stored messages that were published before it go first.
-        if (copy?.place === null && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
-        const message = copy === undefined ? null : this.#local.reader.toForwarded(copy);
-        // Undefined: the record is unreadable. Null: it is not in memory yet, or there is no copy.
-        if (message === undefined) return action.number;
-        if (message === null && copy !== undefined) {
-          this.#readAhead();
-          return null;
-        }
-        if (message !== null) {
-          const { series, number, settled, creditKey, isRetry } = action;
-          const transfer = { type: 'handOver', series, number, settled, creditKey, isRetry, message } as const;
-          this.#gaps.reportBefore(this.#link, message);
-          this.#connections.send(this.#link, transfer);
-        }
+    const { state, reader, checksInvariants } = this.#local;
+    if (this.#awaitingBatch.length > 0)
+      this.#queueAnnounced(this.#demand.neighbours.progressOf(this.#link)?.sentBatch ?? 0);
+    for (; this.#head < this.#queued.length; this.#head++) {
+      const action = this.#queued[this.#head]!;
+      if (action.type === 'send') {
+        this.#connections.send(this.#link, action.message);
+        continue;
       }
-      this.#head++;
+      if (action.type === 'sendUnstored') {
+        this.#unstored.take(action.through, Infinity, this.#pass);
+        continue;
+      }
+
+      const { series, number, settled, creditKey, isRetry } = action;
+      const bound = state.seriesOf(this.#link);
+      // The replicated state has the message's log position, but not its bytes.
+      const copy = bound?.at(number);
+      // The message was settled while it waited here, so the receiver has it.
+      if (copy === undefined) continue;
+      if (checksInvariants)
+        assert(compareSeries(bound!.id, series) === 0, 'a transfer carries the message of its own series');
+      // The non-stored messages that were published before a topic's message go first.
+      const isOfTopic = copy.forward !== null;
+      if (isOfTopic && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
+
+      const message = reader.toForwarded(copy);
+      if (message === recordUnreadable) return number;
+      if (message === recordNotRead) {
+        this.#readAhead();
+        return null;
+      }
+      this.#gaps.reportBefore(this.#link, message);
+      this.#connections.send(this.#link, { type: 'handOver', series, number, settled, creditKey, isRetry, message });
     }
-    this.#waiting = [];
+    this.#queued = [];
     this.#head = 0;
     return null;
   }
 
-  #release(sentBatch: number): void {
-    const first = this.#held.findIndex(({ batch }) => batch > sentBatch);
-    for (const { action } of this.#held.splice(0, first === -1 ? Infinity : first)) this.#waiting.push(action);
+  /** Ends the hold of the messages whose batch has been sent. */
+  #queueAnnounced(sentBatch: number): void {
+    const first = this.#awaitingBatch.findIndex(({ batch }) => batch > sentBatch);
+    for (const { action } of this.#awaitingBatch.splice(0, first === -1 ? Infinity : first)) this.#queued.push(action);
   }
 
   /** Requests the records of the next stored messages from the log. */
   #readAhead(): void {
     const series = this.#local.state.seriesOf(this.#link);
     const copies: BoundCopy[] = [];
-    for (let at = this.#head; at < this.#waiting.length && copies.length < recordsPerReadMax; at++) {
-      const action = this.#waiting[at]!;
+    for (let at = this.#head; at < this.#queued.length && copies.length < recordsPerReadMax; at++) {
+      const action = this.#queued[at]!;
       const copy = action.type === 'sendBound' ? series?.at(action.number) : undefined;
       if (copy !== undefined) copies.push(copy);
     }

@@ -4,7 +4,7 @@ import { assert } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { completesDemand, presenceIn } from '../demand/demand-route.ts';
-import type { FormerClaims } from '../demand/demand-route.ts';
+import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
 import { checkAction } from './check-action.ts';
@@ -17,9 +17,16 @@ import type { LinkFault } from './link-fault.ts';
 import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-types.ts';
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { addresseesOf, OutgoingMessages } from './outgoing-messages.ts';
+import { RateLimit } from './rate-limit.ts';
 import { ReconnectTimer } from './reconnect-timer.ts';
-import { RateLimit } from './send-window.ts';
 import type { SendWindow } from './send-window.ts';
+
+interface DisconnectCause {
+  /** The number of the transfer that the remote broker could not read. */
+  readonly refused?: number | null;
+  /** The cause will not go away soon, so the next attempt waits as long as possible. */
+  readonly isLasting?: boolean;
+}
 
 /**
  * One end of a link between two logical brokers, on the master. `step` takes events and returns actions; its caller has
@@ -53,7 +60,7 @@ export class Link<M> implements LinkCapacity {
   readonly #store: LinkStore<M>;
   readonly #outgoing: OutgoingMessages<M>;
   #incoming: IncomingMessages<M>;
-  readonly #reconnect: ReconnectTimer;
+  readonly #reconnectTimer: ReconnectTimer;
   /** The queues that take this link without demand; null: there are none. */
   readonly #statics: LinkFilter | null;
   readonly #rateLimit: RateLimit;
@@ -72,22 +79,21 @@ export class Link<M> implements LinkCapacity {
    */
   #formerClaims: FormerClaims | null = null;
   /** When a waiting link connects again. */
-  #retryMs = 0;
+  #reconnectAtMs = 0;
   #nextAnnouncementMs = 0;
   /** When the connection was lost, or this mastership began; null: the link is up. */
   #downSinceMs: number | null;
   #upSinceMs = 0;
   /** The remote broker has received credit for all destinations on this connection. */
   #hasGrantedAll = false;
-  /** The remote broker has begun to announce its demand on this connection. */
-  #hasRemoteDemand = false;
-  /** The remote broker has completed its first announcement on this connection. */
-  #hasAllRemoteDemand = false;
+  /** How much of its first announcement the remote broker has sent on this connection. */
+  #remoteDemand: 'none' | 'partial' | 'all' = 'none';
   /** `#reroute` has acted in this outage. */
-  #isRerouting = false;
-  /** What `takeResumed` and `takeReleased` return next. */
-  #resumed: string[] = [];
-  #released: Lane[] = [];
+  #hasRerouted = false;
+  /** The queues and patterns that `takeResumed` returns next. */
+  readonly #resumedCreditKeys: string[] = [];
+  /** The lanes that `takeReleased` returns next. */
+  readonly #releasedTopicLanes: Lane[] = [];
   #lastError: LinkDetails['lastError'] = null;
 
   constructor(options: LinkOptions, demand: NetworkDemand, store: LinkStore<M>, random: Random, nowMs: number) {
@@ -97,13 +103,13 @@ export class Link<M> implements LinkCapacity {
     this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
     // The lanes of a link to another product have no rounds: its bridge decides with `admits` how many messages follow
     // a refusal.
-    this.lanes = new HeldLanes(options.refusalPause, options.admits === undefined ? options.inFlightMax : 0);
+    this.lanes = new HeldLanes(options.refusalPause, options.admits === undefined ? options.inFlightMax : null);
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;
     this.#store = store;
     this.#outgoing = new OutgoingMessages(options.self, options.name, store, this.lanes, options.windowBytesMin);
     this.#incoming = new IncomingMessages(store);
-    this.#reconnect = new ReconnectTimer(options.reconnect, random);
+    this.#reconnectTimer = new ReconnectTimer(options.reconnect, random);
   }
 
   get name(): string {
@@ -154,10 +160,8 @@ export class Link<M> implements LinkCapacity {
    */
   get nextMs(): number {
     if (this.#state !== 'open') {
-      const rerouteAfterMs =
-        this.#downSinceMs === null || this.#isRerouting ? Infinity : this.#downSinceMs + this.#options.rerouteAfterMs;
-      const retryMs = this.#state === 'waiting' && this.#options.connects ? this.#retryMs : Infinity;
-      return Math.min(retryMs, this.#store.canReroute() ? rerouteAfterMs : Infinity);
+      const reconnectMs = this.#state === 'waiting' && this.#options.connects ? this.#reconnectAtMs : Infinity;
+      return Math.min(reconnectMs, this.#store.canReroute() ? this.#rerouteAtMs : Infinity);
     }
     const rateMs = this.#rateLimitedUntilMs > this.#nowMs ? this.#rateLimitedUntilMs : Infinity;
     return Math.min(
@@ -175,7 +179,7 @@ export class Link<M> implements LinkCapacity {
 
   /** Whether the link is up, and parts of the remote broker's first announcement are still to come. */
   get isLearningDemand(): boolean {
-    return this.#options.sends && this.#peer?.takes === true && !this.#hasAllRemoteDemand;
+    return this.#options.sends && this.#peer?.takes === true && this.#remoteDemand !== 'all';
   }
 
   get messageBytesMax(): number {
@@ -191,14 +195,14 @@ export class Link<M> implements LinkCapacity {
     return this.#outgoing.window;
   }
 
-  /** Returns the destinations and patterns that have got credit, or are no longer refused, since the last call. */
+  /** Returns the queues and patterns that have got credit, or are no longer refused, since the last call. */
   takeResumed(): readonly string[] {
-    return this.#resumed.length === 0 ? this.#resumed : this.#resumed.splice(0);
+    return this.#resumedCreditKeys.length === 0 ? this.#resumedCreditKeys : this.#resumedCreditKeys.splice(0);
   }
 
   /** Returns the lanes of topics and replies that are no longer held since the last call. */
   takeReleased(): readonly Lane[] {
-    return this.#released.length === 0 ? this.#released : this.#released.splice(0);
+    return this.#releasedTopicLanes.length === 0 ? this.#releasedTopicLanes : this.#releasedTopicLanes.splice(0);
   }
 
   /** Whether the link's filter and limits admit such a message, and its queue's lane is not held. */
@@ -283,7 +287,7 @@ export class Link<M> implements LinkCapacity {
         this.#sendHello(out);
         break;
       case 'disconnected':
-        this.#disconnect(input.reason, input.refused, false, nowMs);
+        this.#disconnect(input.reason, nowMs, { refused: input.refused });
         break;
       case 'received':
         // Messages that were still arriving when the link was closed are dropped.
@@ -299,12 +303,12 @@ export class Link<M> implements LinkCapacity {
       case 'pause':
         if (this.#state !== 'waiting' && this.#state !== 'paused')
           out.push({ type: 'close', reason: input.reason ?? 'paused' });
-        this.#disconnect('paused', null, false, nowMs);
+        this.#disconnect('paused', nowMs);
         this.#state = 'paused';
         break;
       case 'resume':
         if (this.#state === 'paused') this.#state = 'waiting';
-        this.#retryMs = nowMs;
+        this.#reconnectAtMs = nowMs;
         break;
     }
     if (this.#options.checksInvariants === true) this.#checkInvariants(out.slice(first));
@@ -344,8 +348,7 @@ export class Link<M> implements LinkCapacity {
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
 
-  /** `refused`: see `LinkInput`. `rarely`: the cause will last, so the next attempt waits as long as possible. */
-  #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
+  #disconnect(reason: string, nowMs: number, { refused = null, isLasting = false }: DisconnectCause = {}): void {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
     // Remembers the remote broker's claims for the next hello. The route for `presenceIn` is the last one that it
@@ -359,20 +362,20 @@ export class Link<M> implements LinkCapacity {
     this.#peer = null;
     this.#state = 'waiting';
     // Resets the delay only after a connection that lasted, so that an unstable link is not retried at once each time.
-    if (this.#downSinceMs === null && nowMs - this.#upSinceMs >= this.#options.reconnect.msMax) this.#reconnect.reset();
+    if (this.#downSinceMs === null && nowMs - this.#upSinceMs >= this.#options.reconnect.msMax)
+      this.#reconnectTimer.reset();
     this.#downSinceMs ??= nowMs;
-    this.#retryMs = nowMs + this.#reconnect.nextDelayMs(rarely);
+    this.#reconnectAtMs = nowMs + this.#reconnectTimer.nextDelayMs(isLasting);
   }
 
-  /** Ends the connection because of the fault, and waits long before the next one. With null, it does nothing. */
-  #fail(fault: LinkFault | null, nowMs: number, out: LinkAction<M>[]): void {
-    if (fault === null) return;
+  /** Ends the connection because of the fault, and waits long before the next one. */
+  #fail(fault: LinkFault, nowMs: number, out: LinkAction<M>[]): void {
     out.push({ type: 'close', reason: faultTexts[fault] });
-    this.#disconnect(faultTexts[fault], null, true, nowMs);
+    this.#disconnect(faultTexts[fault], nowMs, { isLasting: true });
   }
 
   #tick(nowMs: number, out: LinkAction<M>[]): void {
-    if (this.#state === 'waiting' && this.#options.connects && nowMs >= this.#retryMs) {
+    if (this.#state === 'waiting' && this.#options.connects && nowMs >= this.#reconnectAtMs) {
       this.#state = 'connecting';
       out.push({ type: 'connect' });
     }
@@ -397,8 +400,8 @@ export class Link<M> implements LinkCapacity {
     const last = series.last + Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
     for (const lane of this.lanes.advance({ series, settled: series.settled, last }, nowMs)) {
       // A queue's lane is `unaddressed`. A topic's lane names the broker that its messages are for.
-      if (lane.addressee === unaddressed) this.#resumed.push(lane.destination);
-      else this.#released.push(lane);
+      if (lane.addressee === unaddressed) this.#resumedCreditKeys.push(lane.destination);
+      else this.#releasedTopicLanes.push(lane);
     }
   }
 
@@ -408,10 +411,16 @@ export class Link<M> implements LinkCapacity {
    */
   #reroute(nowMs: number, out: LinkAction<M>[]): void {
     const series = this.#store.bound();
-    if (this.#isRerouting || series === null || this.#downSinceMs === null) return;
-    if (nowMs < this.#downSinceMs + this.#options.rerouteAfterMs || !this.#store.canReroute()) return;
-    this.#isRerouting = true;
+    if (series === null || nowMs < this.#rerouteAtMs || !this.#store.canReroute()) return;
+    this.#hasRerouted = true;
     out.push({ type: 'propose', command: { type: 'reroute', series: series.id } });
+  }
+
+  /** From when on `#reroute` may act; Infinity: the link is up, or it has acted in this outage. */
+  get #rerouteAtMs(): number {
+    return this.#downSinceMs === null || this.#hasRerouted
+      ? Infinity
+      : this.#downSinceMs + this.#options.rerouteAfterMs;
   }
 
   /** Whether the remote broker uses this side's demand. */
@@ -461,9 +470,8 @@ export class Link<M> implements LinkCapacity {
     this.#downSinceMs = null;
     this.#upSinceMs = nowMs;
     this.#hasGrantedAll = false;
-    this.#hasRemoteDemand = false;
-    this.#hasAllRemoteDemand = false;
-    this.#isRerouting = false;
+    this.#remoteDemand = 'none';
+    this.#hasRerouted = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.claims.restoreClaims(hello.formerClaims);
     this.#demand.openLink(this.name, hello.broker, this.#options.filter, this.#announcesDemand, hello);
@@ -477,8 +485,25 @@ export class Link<M> implements LinkCapacity {
     if (message.type === 'hello' || this.#peer === null) return this.#fail('protocol', nowMs, out);
     // A message can show that the remote broker knows a later incarnation of this broker. The check then asks for a new
     // one in `out` if it believes that, and returns a fault, so that the message is not handled.
-    const fault = checkIncarnation(this.#options.self, message, nowMs, out);
-    this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
+    const fault =
+      checkIncarnation(this.#options.self, message, nowMs, out) ?? this.#handleMessage(message, this.#peer, nowMs, out);
+    if (fault !== null) this.#fail(fault, nowMs, out);
+  }
+
+  /**
+   * The link starts to send as soon as the first part of the demand arrives. Non-stored messages are dropped until it
+   * starts, so it does not wait for the last part. Bound messages whose demand is not in that part return to their
+   * queues.
+   */
+  #applyRemoteDemand(announcement: DemandAnnouncement, peer: LinkHello, out: LinkAction<M>[]): void {
+    this.#demand.applyAnnouncement(this.name, announcement);
+    const isFirst = this.#remoteDemand === 'none';
+    // Such an announcement has all demand in one message. `start` then checks again whether the bound messages are
+    // wanted, and continues or ends the series.
+    const replacesEarlier = announcement.isComplete;
+    if (this.#options.sends && (isFirst || replacesEarlier)) this.#outgoing.start(this.#store.receiverOf(peer), out);
+    if (completesDemand(announcement)) this.#remoteDemand = 'all';
+    else if (isFirst) this.#remoteDemand = 'partial';
   }
 
   /** Holds the lanes of the messages for which the receiver had no room. `shared`: lanes of several topics. */
@@ -514,24 +539,12 @@ export class Link<M> implements LinkCapacity {
     switch (message.type) {
       case 'demand':
         if (!this.#store.hasMemoryFor(message.announcement)) return 'too-much-demand';
-        this.#demand.applyAnnouncement(this.name, message.announcement);
-        // The link starts to send as soon as the first part of the demand arrives. Transient messages are dropped until
-        // it starts, so it does not wait for the last part. Bound messages whose demand is not in that part return to
-        // their queues.
-        //
-        // An announcement with `isComplete` has all demand in one message, and replaces the earlier ones. If it is not
-        // the first, `start` runs again: it checks whether the bound messages are still wanted, and then continues or
-        // ends the series.
-        if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
-          this.#outgoing.start(this.#store.receiverOf(peer), out);
-        this.#hasRemoteDemand = true;
-        // True for `isComplete`, and also for the last part of a first announcement that was divided.
-        if (completesDemand(message.announcement)) this.#hasAllRemoteDemand = true;
+        this.#applyRemoteDemand(message.announcement, peer, out);
         return null;
       case 'grant':
         for (const [creditKey, limit] of message.limits) {
           this.#outgoing.credit.grant(creditKey, limit);
-          this.#resumed.push(creditKey);
+          this.#resumedCreditKeys.push(creditKey);
         }
         return null;
       case 'closeCredit':

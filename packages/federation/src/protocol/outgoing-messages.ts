@@ -49,18 +49,29 @@ export interface SendingStore {
   latestIncarnation(peer: LinkedBroker): number;
 }
 
+/** A message that has ended the connection, because the remote broker could not read it. */
+interface UnreadableMessage {
+  /** Identifies the message in the next series too. */
+  readonly position: number;
+  /** Its number in the series in which it has last failed. */
+  readonly number: number;
+  /** How many times in a row it has failed. */
+  readonly failures: number;
+}
+
 /** A message that ends the connection this many times counts as refused by the remote broker. */
 const failuresMax = 3;
 
 /**
- * - `closed`: there is no connection, or the series is being ended in the log.
+ * - `closed`: there is no connection, or the receiver's demand is not known yet.
  * - `starting`: the receiver is known, and `pump` decides what comes next.
  * - `opening`: the link has no series, and has proposed one.
  * - `asking`: it has sent `begin`, and waits for the receiver's progress.
  * - `ending`: it has sent `end`, to take its messages back, and waits for the reply.
+ * - `ended`: it has the reply, and waits until the log has deleted the series.
  * - `open`: it sends.
  */
-type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
+type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'ended' | 'open';
 
 /**
  * The sending half of a link. The log *binds* each message to the link: it gives it the next number of the link's
@@ -91,8 +102,8 @@ export class OutgoingMessages<M> {
   #phase: Phase = 'closed';
   /** The last number that was sent on this connection, or that the receiver had before it. */
   #sentUpTo = 0;
-  /** The log has a proposal to settle the series up to this number. */
-  #settlingUpTo = 0;
+  /** The receiver has answered the numbers up to this one, and their settlement is proposed. */
+  #takenUpTo = 0;
   /** Credit counts from the beginning of a connection, so `stop` replaces it. */
   #credit = new LinkCredit();
   /** The sender's own limit on unconfirmed bytes. */
@@ -100,11 +111,8 @@ export class OutgoingMessages<M> {
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
   #confirmedCount = 0;
-  /**
-   * The last message that has ended a connection, and how many times in a row. Its position identifies it in the next
-   * series too.
-   */
-  readonly #failures = { position: 0, number: 0, times: 0 };
+  /** The last such message; null: there is none, or it has been returned to its queue. */
+  #unreadable: UnreadableMessage | null = null;
 
   constructor(self: LinkedBroker, link: string, store: SendingStore, lanes: HeldLanes, windowBytesMin?: number) {
     this.window = new SendWindow(windowBytesMin);
@@ -142,12 +150,7 @@ export class OutgoingMessages<M> {
    * The connection has ended. `refused`: the number of the transfer that the remote broker could not read; null: none.
    */
   stop(refused: number | null): void {
-    const position = refused === null ? undefined : this.#store.bound()?.at(refused)?.position;
-    if (position !== undefined) {
-      this.#failures.times = this.#failures.position === position ? this.#failures.times + 1 : 1;
-      this.#failures.position = position;
-      this.#failures.number = refused!;
-    }
+    if (refused !== null) this.#countFailure(refused);
     this.#phase = 'closed';
     this.#peer = null;
     this.#credit = new LinkCredit();
@@ -184,7 +187,7 @@ export class OutgoingMessages<M> {
    * there.
    */
   mustEnd(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {
-    if (!this.#hasSameEnds(series, peer) || this.#failures.times >= failuresMax) return true;
+    if (!this.#hasSameEnds(series, peer) || this.#givenUpNumber !== null) return true;
     for (const message of series.items()) if (!this.#store.isWanted(message)) return true;
     return false;
   }
@@ -213,7 +216,7 @@ export class OutgoingMessages<M> {
     this.window.clear();
     this.#phase = 'open';
     this.#sentUpTo = progress.received;
-    this.#settlingUpTo = series.settled;
+    this.#takenUpTo = series.settled;
     this.handleTaken(progress.received, progress.refused, out);
     this.pump(out);
     return null;
@@ -221,14 +224,14 @@ export class OutgoingMessages<M> {
 
   /** The receiver has reported the outcome of the messages up to this number. */
   get takenUpTo(): number {
-    return this.#settlingUpTo;
+    return this.#takenUpTo;
   }
 
   /** The receiver has committed everything up to `upTo`. */
   handleTaken(upTo: number, refused: readonly RefusedNumber[], out: LinkAction<M>[]): void {
     const series = this.#store.bound();
-    if (this.#phase !== 'open' || series === null || upTo <= this.#settlingUpTo || upTo > series.last) return;
-    this.#settlingUpTo = upTo;
+    if (this.#phase !== 'open' || series === null || upTo <= this.#takenUpTo || upTo > series.last) return;
+    this.#takenUpTo = upTo;
     this.#countConfirmed(upTo, refused);
     out.push({ type: 'propose', command: { type: 'settleSeries', series: series.id, upTo, refused } });
   }
@@ -240,31 +243,24 @@ export class OutgoingMessages<M> {
   handleEnded(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || this.#phase !== 'ending') return null;
-    // A *bridge*, which plays the remote end of a link to another product, keeps no record of a series.
-    const hasRecord = !isOtherProduct(this.#peer!.broker);
-    if (hasRecord && this.#hasSameEnds(series, this.#peer!) && progress.id.incarnation === series.id.incarnation) {
-      const fault = findOldCopy(series, progress);
-      if (fault !== null) return fault;
-    }
-    // A later series exists only if this broker was restored from a backup. What became of these messages is then
-    // unknown.
+    // The receiver names a later series only if this broker was restored from a backup. What became of these messages
+    // is then unknown, so none counts as received.
     const received = compareSeries(progress.id, series.id) === 0 ? progress.received : 0;
-    // The repair of a damaged log can lose the entry that names the series' receiver. That name is then empty.
-    const isOtherBroker = series.peer.broker !== '' && this.#peer!.broker !== series.peer.broker;
-    // The series' own receiver may have stored the messages, so they must not return on the word of another broker.
-    if (isOtherBroker && received === 0 && series.size > 0) return 'bound-to-another';
+    const fault = this.#findEndFault(series, progress, received);
+    if (fault !== null) return fault;
     const refused = [...progress.refused];
-    // The message that keeps ending the connection returns as if the receiver had refused it.
-    if (this.#failures.times >= failuresMax) {
-      if (this.#failures.number > received) refused.push({ number: this.#failures.number, reason: 'message' });
-      this.#failures.times = 0;
+    const givenUp = this.#givenUpNumber;
+    if (givenUp !== null) {
+      // The message returns as if the receiver had refused it.
+      if (givenUp > received) refused.push({ number: givenUp, reason: 'message' });
+      this.#unreadable = null;
     }
     // After a repair or a restore, the receiver may have forgotten numbers that it has accepted. `isDoubtful` marks the
     // returning messages as redelivered.
     const isDoubtful = this.#peer!.incarnation !== series.peer.incarnation;
     out.push({ type: 'propose', command: { type: 'endSeries', series: series.id, received, refused, isDoubtful } });
     // `pump` opens the next series once this one is gone.
-    this.#phase = 'closed';
+    this.#phase = 'ended';
     return null;
   }
 
@@ -277,7 +273,35 @@ export class OutgoingMessages<M> {
     assert(compareSeries(series.id, this.#countedSeries!.id) === 0, 'a link sends only the series that it has begun');
     assert(series.id.incarnation === this.#self.incarnation, 'a series of an earlier incarnation does not continue');
     assert(this.#sentUpTo <= series.last, 'only committed numbers are sent');
-    assert(this.#settlingUpTo <= series.last, 'only committed numbers are settled');
+    assert(this.#takenUpTo <= series.last, 'only committed numbers are settled');
+  }
+
+  /** Returns the fault that forbids ending the series on this reply, or null. */
+  #findEndFault(series: BoundSeries<BoundMessage>, progress: SeriesProgress, received: number): LinkFault | null {
+    const peer = this.#peer!;
+    // A *bridge*, which plays the remote end of a link to another product, keeps no record of a series.
+    const mustKnowSeries =
+      !isOtherProduct(peer.broker) &&
+      this.#hasSameEnds(series, peer) &&
+      progress.id.incarnation === series.id.incarnation;
+    const oldCopy = mustKnowSeries ? findOldCopy(series, progress) : null;
+    if (oldCopy !== null) return oldCopy;
+    // The repair of a damaged log can lose the entry that names the series' receiver. That name is then empty.
+    const isOtherBroker = series.peer.broker !== '' && peer.broker !== series.peer.broker;
+    // The series' own receiver may have stored the messages, so they must not return on the word of another broker.
+    return isOtherBroker && received === 0 && series.size > 0 ? 'bound-to-another' : null;
+  }
+
+  #countFailure(number: number): void {
+    const position = this.#store.bound()?.at(number)?.position;
+    if (position === undefined) return;
+    const earlier = this.#unreadable?.position === position ? this.#unreadable.failures : 0;
+    this.#unreadable = { position, number, failures: earlier + 1 };
+  }
+
+  /** The number of the message that has ended the connection `failuresMax` times; null: none has. */
+  get #givenUpNumber(): number | null {
+    return this.#unreadable !== null && this.#unreadable.failures >= failuresMax ? this.#unreadable.number : null;
   }
 
   /** Whether the series was opened between these two incarnations. `hostMark` names the link's virtual host. */

@@ -3,12 +3,21 @@ import { assert } from '@lockstep/kernel';
 
 /** Bytes that may be in flight even after a pause. A line of 200 kB/s needs a third of a second for them. */
 const bytesMin = 64 * 1024;
+/** The time until a larger message is confirmed is mostly that of sending its bytes, and not the round trip. */
+const smallMessageBytesMax = bytesMin;
 /** Bytes that a new connection begins with, about as many as TCP sends before its first acknowledgement. */
 const firstBytes = 16 * 1024;
 /** How long a message may wait in the buffers of a slow line, where none of a higher priority can overtake it. */
 const bufferedMs = 500;
 
-/** Returns the time for which the line may be given messages in advance. */
+/**
+ * One probe raises the round trip to at most this multiple, plus this time. A single slow probe may come from a pause
+ * of either broker. A window sized by it would keep the line full, so no message would find it empty and probe again.
+ */
+const roundTripGrowthMax = 4;
+const roundTripStepMs = 100;
+
+/** Returns the *span*: the time for which the line may be given messages in advance. */
 function spanOf(roundTripMs: number): number {
   return 1.5 * roundTripMs + bufferedMs;
 }
@@ -32,7 +41,7 @@ function spanOf(roundTripMs: number): number {
 export class SendWindow {
   /** The floor of `#limit`. With `#adaptsMin`, it gives way on a line that is too slow for it. */
   readonly #limitMin: number;
-  /** False: the caller has fixed `#limitMin`, so the window never drains and `#bytesPerMs` stays Infinity. */
+  /** False: the caller has fixed `#limitMin`, so the window never drains and `#peakBytesPerMs` stays Infinity. */
   readonly #adaptsMin: boolean;
   /** The bytes that may be in flight. Invariant: an empty window is open, so one message of any size can always go. */
   #limit: number;
@@ -45,18 +54,17 @@ export class SendWindow {
   /** The confirmations within the last `spanOf` the round trip, and the sum of their bytes. */
   readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
   #confirmedBytes = 0;
-  /** The round trip as last measured, within the limits that `confirm` sets. It decides the span of `#confirmed`. */
+  /**
+   * When the present *probe* began; null: none is in flight. A probe is a message that has entered the empty window. It
+   * waits behind no other, so it measures the round trip.
+   */
+  #probeSinceMs: number | null = null;
+  /**
+   * How long the last probe took, even if that is implausible. It decides whether the line is too slow for `#limitMin`.
+   */
+  #measuredRoundTripMs = 0;
+  /** Like `#measuredRoundTripMs`, but it rises only gradually. It decides the span of `#confirmed`. */
   #roundTripMs = 0;
-  /**
-   * The time at which a message entered the empty window. That message waits behind no other, so it measures the round
-   * trip.
-   */
-  #probeMs: number | null = null;
-  /**
-   * The last measurement of the round trip, even if it is implausibly long. It decides whether the line is too slow for
-   * `#limitMin`.
-   */
-  #lastProbeMs = 0;
   /**
    * The last message that was in flight at the confirmation at `sinceMs`; null: none was. The wait for it shows how
    * long the line needs for a whole window.
@@ -65,7 +73,7 @@ export class SendWindow {
   /** Nothing more is sent until all that is in flight is confirmed. */
   #isDraining = false;
   /** The highest rate of confirmations since the connection began, or its line has last proved too slow. */
-  #bytesPerMs = Infinity;
+  #peakBytesPerMs = Infinity;
 
   /** `fixedMin`: bytes that may be in flight however slow the line is. */
   constructor(fixedMin?: number) {
@@ -83,7 +91,7 @@ export class SendWindow {
    * A message was chosen for the link. It counts from now on, although it is sent only when the log has numbered it.
    */
   reserve(bytes: number, nowMs: number): void {
-    if (this.#inFlight === 0) this.#probeMs = nowMs;
+    if (this.#inFlight === 0) this.#probeSinceMs = nowMs;
     this.#reserved.push(bytes);
     this.#inFlight += bytes;
   }
@@ -104,43 +112,52 @@ export class SendWindow {
     this.#inFlight += bytes;
   }
 
-  /**
-   * The remote broker has answered all numbers up to this one. The method frees their bytes, measures the round trip,
-   * and sets `#limit` to the larger of two amounts:
-   *
-   * - The bytes that were confirmed within the last span.
-   * - `#limitMin`, or `carriedBytes` if that is less: what the line carries in a span at its highest rate.
-   */
+  /** The remote broker has answered all numbers up to this one. That frees their bytes, and adapts the limit. */
   confirm(upTo: number, nowMs: number): void {
-    const isLarge = (this.#sent.peek()?.bytes ?? 0) > bytesMin;
+    const oldestBytes = this.#sent.peek()?.bytes ?? 0;
     let bytes = 0;
     while ((this.#sent.peek()?.number ?? Infinity) <= upTo) bytes += this.#sent.shift()!.bytes;
     if (bytes === 0) return;
     this.#inFlight -= bytes;
     assert(this.#inFlight >= 0, 'only bytes in flight are confirmed');
-    // Limits how far one sample can raise the round trip. The time of a large message is mostly that of sending its
-    // bytes. And a single slow sample may come from a pause of either broker: a window sized by it would keep the line
-    // full, so no message would find the window empty and measure again.
-    const roundTripMsMax = Math.min(4 * this.#roundTripMs + 100, isLarge ? bufferedMs : Infinity);
-    if (this.#probeMs !== null) {
-      this.#lastProbeMs = Math.max(0, nowMs - this.#probeMs);
-      this.#roundTripMs = Math.min(this.#lastProbeMs, roundTripMsMax);
-    }
-    this.#probeMs = null;
-    this.#confirmed.push({ atMs: nowMs, bytes });
-    this.#confirmedBytes += bytes;
-    const spanMs = spanOf(this.#roundTripMs);
-    while (this.#confirmed.peek()!.atMs < nowMs - spanMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
-    if (this.#adaptsMin) this.#watchDelay(upTo, nowMs);
-    this.#bytesPerMs = Math.max(this.#bytesPerMs, this.#confirmedBytes / spanMs);
-    // On a slow line, one message can take longer than the span. Adding the bytes just confirmed lets the next message
-    // follow without a gap.
-    const carriedBytes = this.#bytesPerMs * spanOf(this.#lastProbeMs) + bytes;
-    this.#limit = Math.max(Math.min(this.#limitMin, carriedBytes), this.#confirmedBytes);
+    if (this.#probeSinceMs !== null) this.#endProbe(nowMs - this.#probeSinceMs, oldestBytes);
+    this.#countConfirmed(bytes, nowMs);
+    if (this.#adaptsMin) this.#drainIfTooSlow(upTo, nowMs);
+    this.#adaptLimit(bytes);
   }
 
-  /** Notices when the line is too slow even for `bytesMin`, and then lets the window drain: steps 1 and 2 above. */
-  #watchDelay(upTo: number, nowMs: number): void {
+  #endProbe(elapsedMs: number, probeBytes: number): void {
+    this.#probeSinceMs = null;
+    this.#measuredRoundTripMs = Math.max(0, elapsedMs);
+    const plausibleMs = Math.min(this.#measuredRoundTripMs, roundTripGrowthMax * this.#roundTripMs + roundTripStepMs);
+    this.#roundTripMs = probeBytes > smallMessageBytesMax ? Math.min(plausibleMs, bufferedMs) : plausibleMs;
+  }
+
+  /** Adds a confirmation to `#confirmed`, and removes those that are older than a span. */
+  #countConfirmed(bytes: number, nowMs: number): void {
+    this.#confirmed.push({ atMs: nowMs, bytes });
+    this.#confirmedBytes += bytes;
+    const spanStartMs = nowMs - spanOf(this.#roundTripMs);
+    while (this.#confirmed.peek()!.atMs < spanStartMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
+  }
+
+  /**
+   * The limit is the bytes that were confirmed within the last span, but at least the floor that the line can carry.
+   */
+  #adaptLimit(justConfirmedBytes: number): void {
+    this.#peakBytesPerMs = Math.max(this.#peakBytesPerMs, this.#confirmedBytes / spanOf(this.#roundTripMs));
+    // On a slow line, one message can take longer than the span. Adding the bytes just confirmed lets the next message
+    // follow without a gap.
+    const bytesPerSpan = this.#peakBytesPerMs * spanOf(this.#measuredRoundTripMs) + justConfirmedBytes;
+    const floor = Math.min(this.#limitMin, bytesPerSpan);
+    this.#limit = Math.max(floor, this.#confirmedBytes);
+  }
+
+  /**
+   * Notices when the line is too slow even for `bytesMin`, and then lets the window drain: steps 1 and 2 of the
+   * example.
+   */
+  #drainIfTooSlow(upTo: number, nowMs: number): void {
     const last = this.#sent.at(this.#sent.size - 1);
     if (last === undefined) {
       this.#awaited = null;
@@ -148,10 +165,11 @@ export class SendWindow {
     } else if (this.#awaited === null || upTo >= this.#awaited.number) {
       this.#awaited = { number: last.number, sinceMs: nowMs };
     } else if (!this.#isDraining && this.#limit <= this.#limitMin) {
-      const isLate = nowMs - this.#awaited.sinceMs > 2 * spanOf(this.#lastProbeMs);
+      const isLate = nowMs - this.#awaited.sinceMs > 2 * spanOf(this.#measuredRoundTripMs);
       // One or two large messages are late too, but no smaller window would keep the line busy.
-      this.#isDraining = isLate && this.#inFlight > 2 * this.#confirmedBytes;
-      if (this.#isDraining) this.#bytesPerMs = 0;
+      const exceedsTwoSpans = this.#inFlight > 2 * this.#confirmedBytes;
+      this.#isDraining = isLate && exceedsTwoSpans;
+      if (this.#isDraining) this.#peakBytesPerMs = 0;
     }
   }
 
@@ -160,12 +178,12 @@ export class SendWindow {
     this.#reserved = [];
     this.#sent = new Fifo();
     this.#inFlight = 0;
-    this.#probeMs = null;
+    this.#probeSinceMs = null;
     this.#awaited = null;
     this.#isDraining = false;
     if (!this.#adaptsMin) return;
     this.#limit = Math.min(this.#limit, firstBytes);
-    this.#bytesPerMs = Math.min(this.#bytesPerMs, firstBytes / bufferedMs);
+    this.#peakBytesPerMs = Math.min(this.#peakBytesPerMs, firstBytes / bufferedMs);
   }
 
   checkInvariants(): void {
@@ -173,40 +191,5 @@ export class SendWindow {
     for (let i = 0; i < this.#sent.size; i++) bytes += this.#sent.at(i)!.bytes;
     assert(bytes === this.#inFlight, 'the bytes in flight are those of the reserved and the sent messages');
     assert(this.#inFlight > 0 || this.isOpen, 'an empty window is open');
-  }
-}
-
-/**
- * Limits the bytes per second of a link, over any second or longer. A message is always sent whole, and the next one
- * waits until the rate has recovered.
- */
-export class RateLimit {
-  readonly #bytesPerSecond: number;
-  /** The bytes that may be sent at the time `#atMs`, at most those of one second. Negative after a larger message. */
-  #availableBytes: number;
-  #atMs = 0;
-
-  /** Infinity: no limit. */
-  constructor(bytesPerSecond: number) {
-    this.#bytesPerSecond = bytesPerSecond;
-    this.#availableBytes = bytesPerSecond;
-  }
-
-  /** When the next message may be sent; a time up to `nowMs` means now. */
-  nextMs(nowMs: number): number {
-    this.#refill(nowMs);
-    return this.#availableBytes > 0 ? nowMs : nowMs + ((1 - this.#availableBytes) / this.#bytesPerSecond) * 1000;
-  }
-
-  spend(bytes: number, nowMs: number): void {
-    this.#refill(nowMs);
-    this.#availableBytes -= bytes;
-  }
-
-  #refill(nowMs: number): void {
-    if (this.#bytesPerSecond === Infinity) return;
-    const gained = (Math.max(0, nowMs - this.#atMs) * this.#bytesPerSecond) / 1000;
-    this.#availableBytes = Math.min(this.#bytesPerSecond, this.#availableBytes + gained);
-    this.#atMs = nowMs;
   }
 }
