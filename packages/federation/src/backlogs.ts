@@ -1,6 +1,5 @@
 /*
- * Counts, reroutes and deletes a *backlog*: the topic messages for a broker that can't be reached. They are in two
- * places:
+ * Counts and reroutes a *backlog*: the topic messages for a broker that can't be reached. They are in two places:
  *
  * - Most wait in that broker's *forward queue*.
  * - Some were *bound* to a link before it went down: they have left the queue, and wait for that link's answer.
@@ -33,31 +32,33 @@ export interface RemoteBacklog {
   readonly isReplaced?: boolean;
 }
 
+type GrowingBacklog = { -readonly [Key in keyof RemoteBacklog]: RemoteBacklog[Key] };
+type BrokerInHost = Pick<InterestGroup, 'broker' | 'host'>;
+
 /**
- * Lists the backlog of each broker that is away. A broker is away in a virtual host if no link of that host leads to
- * it, or if an unrelated cluster has connected there under its id. `forwards.kept` has the forward queues of that
- * second case. An *interest* is the log's note that a broker wants a topic.
+ * Lists the backlog of each broker that is away or replaced. A broker is *away* in a virtual host if no link of that
+ * host leads to it. It is *replaced* if an unrelated cluster has connected under its id, and `forwards.kept` then has
+ * its forward queue. An *interest* is the log's note that a broker wants a topic.
  */
 export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonly RemoteBacklog[] {
-  const found = new Map<string, RemoteBacklog>();
-  const isAway = ({ broker, host }: { broker: string; host: string }): boolean =>
+  const byQueue = new Map<string, GrowingBacklog>();
+  const hasBacklog = ({ broker, host }: BrokerInHost): boolean =>
     !demand.isReached(host, broker) || local.forwards.kept.has(forwardQueueIn(host, broker));
-  const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
-    // Only brokers that are away come here, so one that is reached has been replaced.
-    const isReached = demand.isReached(host, broker);
-    const queue = forwardQueueIn(host, broker);
-    const sum = found.get(queue) ?? emptyBacklog(broker, host);
-    const durableSubscriptions = sum.durableSubscriptions + subscriptions;
-    const amounts = { durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes };
-    found.set(queue, { ...sum, ...amounts, ...(isReached && { isReplaced: true }) });
-  };
-  for (const { broker, host, messages, bytes } of local.forwards.queues().filter(isAway))
-    add(broker, host, 0, messages, bytes);
-  for (const group of local.state.interests.groups().filter(isAway)) {
-    const subscriptions = countDurable(group);
-    if (subscriptions > 0) add(group.broker, group.host, subscriptions, 0, 0);
+  const backlogOf = ({ broker, host }: BrokerInHost): GrowingBacklog =>
+    byQueue.getOrInsertComputed(forwardQueueIn(host, broker), () => {
+      const isReplaced = demand.isReached(host, broker);
+      return { ...emptyBacklog(broker, host), ...(isReplaced && { isReplaced }) };
+    });
+  for (const queue of local.forwards.queues().filter(hasBacklog)) {
+    const backlog = backlogOf(queue);
+    backlog.messages += queue.messages;
+    backlog.bytes += queue.bytes;
   }
-  return [...found.values()];
+  for (const group of local.state.interests.groups().filter(hasBacklog)) {
+    const subscriptions = countDurable(group);
+    if (subscriptions > 0) backlogOf(group).durableSubscriptions += subscriptions;
+  }
+  return [...byQueue.values()];
 }
 
 export function emptyBacklog(broker: string, host: string): RemoteBacklog {
@@ -129,8 +130,7 @@ export function canReroute(local: LocalBroker, demand: NetworkDemand, router: Me
     for (const [broker] of to) {
       if (checked.has(`${destination} ${broker}`)) continue;
       checked.add(`${destination} ${broker}`);
-      // `linkTo` does not read `arrivedMs`, so the value is a placeholder.
-      const other = router.linkTo({ destination, path, arrivedMs: -Infinity, bytes }, broker);
+      const other = router.linkTo({ destination, path, bytes }, broker);
       if (other !== undefined && other.freeWindow(nowMs) > 0) return true;
     }
   return false;

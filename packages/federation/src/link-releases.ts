@@ -1,8 +1,11 @@
+import { isOtherProduct, seriesInHost, seriesWithoutHost } from '@lockstep/core';
+import type { LinkList, LocalBroker, SeriesId } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
 
+import { countDurable } from './backlogs.ts';
 import type { DemandExchange } from './demand/demand-exchange.ts';
 import type { LinkContext } from './link-context.ts';
-import { affectsFilters, isIncomingLink, isStillNeeded, linkOfReceived } from './link-status.ts';
+import { incomingSeries, isIncomingLink, linkOfReceived } from './link-status.ts';
 
 /** Interval between the checks whether removed links are still needed. */
 const removedCheckMs = 1000;
@@ -96,4 +99,47 @@ export class LinkReleases {
       if (!ended && linkOfReceived(local, id, isKnown) === link) local.propose({ type: 'endReceived', series: id });
     }
   }
+}
+
+/**
+ * Whether the release of a removed link could lose or repeat a message if the link returns.
+ *
+ * After a release, this broker knows neither the way over that link nor the link's filter. If another link with a
+ * narrower filter is added, messages that wait for the removed link count as stopped on every way, and are dropped. And
+ * messages that the removed link's own filter stops would fill the *forward queues*, in which topic messages wait for
+ * other brokers.
+ */
+function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
+  const { name } = list;
+  const hasUnansweredMessages = (local.state.seriesOf(name)?.size ?? 0) > 0;
+  if (canBeDetour(local, list) || hasUnansweredMessages || local.proposer.isSeriesChanging(name)) return true;
+  const isBehindLink = ({ broker, host }: { broker: string; host: string }): boolean =>
+    local.forwards.networkLinks.allLinksTo(broker, host).includes(name);
+  return (
+    local.forwards.queues().some(isBehindLink) ||
+    local.state.interests.groups().some((group) => isBehindLink(group) && countDurable(group) > 0)
+  );
+}
+
+/** Whether the link can be a way around a filter that this broker knows. */
+function affectsFilters(local: LocalBroker, link: string): boolean {
+  const list = local.forwards.networkLinks.ofLink(link);
+  return list !== undefined && local.forwards.networkLinks.hasFilters(list.host) && canBeDetour(local, list);
+}
+
+/**
+ * Whether the link can be a way around a filter. It cannot if it is the only link of its virtual host, or if it leads
+ * to another product.
+ */
+function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boolean {
+  const { peer } = exits[0]!;
+  if (isOtherProduct(peer)) return false;
+  const hasOtherLink = local.forwards.networkLinks.own.some((other) => other.host === host && other.name !== name);
+  // An incoming link may be known only by its series.
+  return hasOtherLink || incomingSeries(local).some((id) => id.broker !== peer && isSeriesOfHost(id, host));
+}
+
+/** A received series has its virtual host in its `link`, so putting it into that host again changes nothing. */
+function isSeriesOfHost(id: SeriesId, host: string): boolean {
+  return seriesInHost(seriesWithoutHost(id), host).link === id.link;
 }

@@ -1,16 +1,16 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import { isTopic, unqualifiedQueueOf } from '@lockstep/kernel';
+import { isTemporary, isTopic, unqualifiedQueueOf } from '@lockstep/kernel';
 
 import { canReroute } from './backlogs.ts';
 import type { BrokerLink, ConnectionPort } from './broker-links.ts';
 import { fitsDemand } from './demand/demand-memory.ts';
+import { isTopicDemand } from './demand/demand-route.ts';
 import type { LinkContext } from './link-context.ts';
-import { peerStore } from './link-status.ts';
+import { peerStore } from './peer-store.ts';
 import { LinkOutbox } from './protocol/link-outbox.ts';
 import type { LinkInput, LinkStore } from './protocol/link-types.ts';
 import { Link } from './protocol/link.ts';
 import type { LinkAction } from './protocol/messages.ts';
-import { isAddressed } from './routing/forwarded-messages.ts';
 import type { GapReporter } from './topics/gap-reporter.ts';
 import type { SourceOutages } from './topics/source-outages.ts';
 import type { UnstoredRouter } from './topics/unstored-router.ts';
@@ -212,4 +212,16 @@ export class LinkRunner {
   #hostOf(link: string): string {
     return this.#context.linkOptions.get(link)!.filter.host;
   }
+}
+
+/**
+ * Whether each message names the brokers that it is for: those with demand for the topic, or the one where the owner of
+ * a temporary destination is connected. A message of an ordinary queue names none, and is for the broker at the other
+ * end of the link.
+ *
+ * `isTopicDemand` holds for a topic or a pattern of topics, and for the one pattern by which a broker asks for the
+ * replies to its temporary destinations. `isTemporary` holds for a single temporary queue or topic.
+ */
+function isAddressed(destination: string): boolean {
+  return isTopicDemand(destination) || isTemporary(destination);
 }

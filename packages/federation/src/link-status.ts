@@ -1,5 +1,5 @@
 /*
- * Answers questions about links, mostly for operators. Nothing here changes any state.
+ * Names the links, and describes them for operators. Nothing here changes any state.
  *
  * The log knows a link in three ways, also while it is down or after its removal from the settings:
  *
@@ -11,15 +11,14 @@
  * For example, Lyon opens its link `hub` to this broker, where it is called `lyon/hub`. After a fail-over here, the new
  * master has no such link until Lyon connects again, and `absentLinks` lists it from the log.
  */
-import { idInHost, isHostedId, isOtherProduct, seriesInHost, seriesWithoutHost } from '@lockstep/core';
-import type { ForwardedMessage, LinkedBroker, LinkList, LocalBroker, NetworkLinks, SeriesId } from '@lockstep/core';
-import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
+import { idInHost, isHostedId, isOtherProduct, seriesWithoutHost } from '@lockstep/core';
+import type { ForwardedMessage, LocalBroker, NetworkLinks, SeriesId } from '@lockstep/core';
+import { bareName, defaultHost, hostOf, isForwardQueue } from '@lockstep/kernel';
 
-import { countDurable } from './backlogs.ts';
 import type { FurtherLink, LinkRefusal, RemoteCapacity } from './broker-links.ts';
 import { isCollecting, isTaking } from './demand/demand-route.ts';
 import type { NetworkDemand } from './demand/network-demand.ts';
-import type { LinkDetails, LinkStore } from './protocol/link-types.ts';
+import type { LinkDetails } from './protocol/link-types.ts';
 import type { Link } from './protocol/link.ts';
 
 /** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
@@ -39,13 +38,16 @@ export function isIncomingLink(name: string): boolean {
 }
 
 /**
- * Returns this broker's name for the link over which a series arrives. It applies only to links that other brokers
- * open. Such a name is *hosted*, which means that it ends with `@` and its virtual host, only if a link of another host
- * had the plain name first, so both forms are tried.
+ * Returns this broker's name for the link over which a series arrives, if another broker opens that link. The name is
+ * usually plain, such as `lyon/hub`. It is *hosted*, such as `lyon/hub@shop`, if a link of another virtual host had the
+ * plain name first.
  */
 export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link: string) => boolean): string {
-  const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
-  return isKnown(hosted) || local.state.seriesOf(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
+  const plain = incomingLinkName(seriesWithoutHost(id));
+  // A series has the host in its `link`, unless that is the default host.
+  const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(plain, defaultHost);
+  const usesHostedName = isKnown(hosted) || local.state.seriesOf(hosted) !== null;
+  return usesHostedName ? hosted : plain;
 }
 
 /**
@@ -53,56 +55,11 @@ export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link:
  * with the separator means that this broker has opened the link. Series that have ended, and those from a product other
  * than Lockstep, are left out.
  */
-function incomingSeries(local: LocalBroker): readonly SeriesId[] {
+export function incomingSeries(local: LocalBroker): readonly SeriesId[] {
   return local.state
     .receivedProgress()
     .filter(({ id, ended }) => !ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker))
     .map(({ id }) => id);
-}
-
-/**
- * Whether the link can be a way around a filter. It cannot if it is the only link of its virtual host, or if it leads
- * to another product.
- */
-function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boolean {
-  const { peer } = exits[0]!;
-  if (isOtherProduct(peer)) return false;
-  return (
-    local.forwards.networkLinks.own.some((other) => other.host === host && other.name !== name) ||
-    // Another broker's link may be known only by its series. The last comparison tests that the series is of `host`.
-    incomingSeries(local).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
-  );
-}
-
-/** Whether the link can be a way around a filter that this broker knows. */
-export function affectsFilters(local: LocalBroker, link: string): boolean {
-  const list = local.forwards.networkLinks.ofLink(link);
-  return list !== undefined && local.forwards.networkLinks.hasFilters(list.host) && canBeDetour(local, list);
-}
-
-/**
- * Whether the release of a removed link could lose or repeat a message if the link returns. A *release* ends its
- * series, and deletes the link from `NetworkLinks`. This broker then knows neither the way over that link nor the
- * link's filter. If another link with a narrower filter is added, messages that wait for the removed link count as
- * stopped on every way, and are dropped. And messages that the removed link's own filter stops would fill the *forward
- * queues*, in which topic messages wait for other brokers.
- *
- * So the link is needed if it can be a detour, if messages are bound to it or about to be, or if a broker behind it has
- * a forward queue or a durable *interest*, the log's note that it wants a topic.
- */
-export function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
-  if (
-    canBeDetour(local, list) ||
-    (local.state.seriesOf(list.name)?.size ?? 0) > 0 ||
-    local.proposer.isSeriesChanging(list.name)
-  )
-    return true;
-  const isBehind = (broker: string, host: string): boolean =>
-    local.forwards.networkLinks.allLinksTo(broker, host).includes(list.name);
-  return (
-    local.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
-    local.state.interests.groups().some((group) => isBehind(group.broker, group.host) && countDurable(group) > 0)
-  );
 }
 
 /**
@@ -191,7 +148,8 @@ export function remoteCapacityFor(
   };
   if (isForwardQueue(queue)) {
     const broker = bareName(queue);
-    const link = links.get(demand.findAnyRoute(hostOf(queue), broker)?.link ?? '');
+    const route = demand.findAnyRoute(hostOf(queue), broker);
+    const link = route && links.get(route.link);
     if (link === undefined) return [];
     return [capacityOver(link.name, broker, link.window.isOpen ? link.freeWindow(nowMs) : 0, false)];
   }
@@ -214,38 +172,4 @@ export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[
   return [...links.values()].flatMap((link) =>
     link.lanes.list(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
   );
-}
-
-/**
- * The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. A broker's
- * *incarnation* rises when it loses data. `since[0]` is the incarnation in which it has asked for a topic. A *twin* is
- * a second broker with the same id.
- *
- * - `receiverOf` returns the broker as the link's series records it, with a mark for any host but the default.
- * - `latestIncarnation` returns the highest one that the link's series or the broker's interests have; 0: none.
- * - `isTwin` tells whether another link of the host is connected to that id with another incarnation.
- */
-export function peerStore(
-  local: LocalBroker,
-  links: Links,
-  link: string,
-  hostOfLink: (link: string) => string,
-): Pick<LinkStore<ForwardedMessage>, 'receiverOf' | 'latestIncarnation' | 'isTwin'> {
-  const host = hostOfLink(link);
-  const isRival = ({ name }: { name: string }): boolean => name !== link && hostOfLink(name) === host;
-  return {
-    receiverOf: ({ broker, incarnation }) =>
-      host !== defaultHost ? { broker, incarnation, hostMark: hostMarkOf(host) } : { broker, incarnation },
-    latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
-      const peer = local.state.seriesOf(link)?.peer;
-      let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
-      const group = local.state.interests.groups().find((one) => one.broker === broker && one.host === host);
-      for (const { since } of group?.byDestination.values() ?? []) latest = Math.max(latest, since[0]);
-      return latest;
-    },
-    isTwin: ({ broker, incarnation }) =>
-      [...links.values()].some(
-        (other) => other.peer === broker && other.peerIncarnation !== incarnation && isRival(other),
-      ),
-  };
 }

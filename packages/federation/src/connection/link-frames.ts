@@ -23,7 +23,7 @@
  *   escaped.
  * - `lockstep-attributes`: what the first broker has parsed from these headers, such as the expiry time, in
  *   hexadecimal.
- * - `lockstep-time-left`: the milliseconds until that expiry, if a broker has dated it, and not the sender.
+ * - `lockstep-time-left`: the milliseconds until that expiry, if a broker has dated it, and not the client.
  * - `lockstep-home`: the broker and queue from which a dead letter comes, if only that broker has such a queue.
  * - `lockstep-home-topic`: the topic to which that dead letter was sent, if any.
  * - `lockstep-timestamp`: when the first broker accepted the message, in milliseconds since the epoch.
@@ -70,6 +70,9 @@ const names = {
   envelope: encodeText('lockstep-envelope'),
   path: encodeText('lockstep-path'),
 };
+
+/** The result of a reader for a header that is present, but can't be parsed. */
+const invalid = Symbol('invalid');
 
 /** A header that mostly has the same value as in the previous transfer. Only a new value is decoded and parsed. */
 class SteadyHeader<Value> {
@@ -180,11 +183,10 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   if (message === null) return null;
   const creditKey = steady.creditKey.read(frame) ?? null;
   const series = steady.series.read(frame);
-  // undefined: the header is absent. null: it is invalid.
   if (series === undefined) return { type: 'pass', creditKey, message };
   const number = frame.naturalNumber('lockstep-number');
   const settled = frame.naturalNumber('lockstep-settled');
-  if (series === null || number === null || settled === null) return null;
+  if (series === invalid || number === null || settled === null) return null;
   const transfer = { type: 'handOver', series, number, settled, creditKey, message } as const;
   return frame.header('lockstep-retry') === 'true' ? { ...transfer, isRetry: true } : transfer;
 }
@@ -199,7 +201,7 @@ export function readTransferNumber(frame: Frame): number | null {
 
 /**
  * Null: a required header is missing, or a value is invalid. `naturalNumber` returns null for an absent or invalid
- * header. `attributes` is null if the message has none, and undefined if they can't be decoded.
+ * header.
  */
 function readCarried(frame: Frame): ForwardedMessage | null {
   const destination = steady.destination.read(frame);
@@ -209,10 +211,10 @@ function readCarried(frame: Frame): ForwardedMessage | null {
   const hex = frame.header('lockstep-attributes');
   const attributes = hex === undefined ? null : readAttributes(hex);
   if (destination === undefined || timestampMs === null || envelope === null || envelope > 0xff) return null;
-  if (to === null || attributes === undefined) return null;
+  if (to === invalid || attributes === invalid) return null;
   const path = steady.path.read(frame) ?? [];
   const origin = steady.origin.read(frame) ?? '';
-  const { headerBlock, deadLetter } = readSendersHeaders(frame);
+  const { headerBlock, deadLetter } = readClientHeaders(frame);
   const deliveries = frame.naturalNumber('lockstep-deliveries') ?? 0;
   const message = {
     destination,
@@ -240,13 +242,13 @@ function readHome(frame: Frame): DeadLetterHome | null {
 }
 
 /**
- * Separates the two header lines that describe a dead letter from the sender's own lines. The sender's lines may have
+ * Separates the two header lines that describe a dead letter from the client's own lines. The client's lines may have
  * an `original-destination` of their own.
  *
- * `writeCarried` puts the two lines directly before the sender's, so they come first once the link's headers are
+ * `writeCarried` puts the two lines directly before the client's, so they come first once the link's headers are
  * removed. If they are not the first two, the message is not a dead letter.
  */
-function readSendersHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter: DeadLetter | null } {
+function readClientHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter: DeadLetter | null } {
   const block = stripHeaders(frame, linkHeaders);
   const reason = frame.header('dead-letter-reason');
   if (reason === undefined) return { headerBlock: block, deadLetter: null };
@@ -269,26 +271,26 @@ function seriesText(id: SeriesId): string {
   return lastWritten.text;
 }
 
-function parseSeries(text: string): SeriesId | null {
+function parseSeries(text: string): SeriesId | typeof invalid {
   const match = /^(\d{1,16}) (\d{1,16}) ([^ ]+) ([^]*)$/.exec(text);
-  if (match === null) return null;
+  if (match === null) return invalid;
   return { broker: match[3]!, link: match[4]!, incarnation: Number(match[1]), opened: Number(match[2]) };
 }
 
-/** Reads `lockstep-to`, such as `lyon 7,nice 3`; null: it is invalid. Broker ids contain neither commas nor spaces. */
-function readAddressees(text: string | undefined): readonly ForwardingTarget[] | null {
+/** Reads `lockstep-to`, such as `lyon 7,nice 3`. Broker ids contain neither commas nor spaces. */
+function readAddressees(text: string | undefined): readonly ForwardingTarget[] | typeof invalid {
   if (text === undefined) return [];
   const to: ForwardingTarget[] = [];
   for (const one of text.split(',')) {
     const match = /^([^ ]+) (\d{1,16})$/.exec(one);
     const number = Number(match?.[2]);
-    if (match === null || !Number.isSafeInteger(number)) return null;
+    if (match === null || !Number.isSafeInteger(number)) return invalid;
     to.push([match[1]!, number]);
   }
   return to;
 }
 
-/** Undefined: the text is not hexadecimal, or its bytes are not attributes. */
-function readAttributes(hex: string): ReturnType<typeof decodeAttributes> {
-  return /^(?:[0-9a-f]{2})*$/.test(hex) ? decodeAttributes(Uint8Array.fromHex(hex)) : undefined;
+function readAttributes(hex: string): ForwardedMessage['attributes'] | typeof invalid {
+  const attributes = /^(?:[0-9a-f]{2})*$/.test(hex) ? decodeAttributes(Uint8Array.fromHex(hex)) : undefined;
+  return attributes === undefined ? invalid : attributes;
 }

@@ -24,41 +24,59 @@ export function noteAnnouncedLinks(
   forwards: MasterForwards,
   demand: NetworkDemand,
   { name: link, peer, filter }: { readonly name: string; readonly peer: string; readonly filter: LinkFilter },
-  { brokers }: DemandAnnouncement,
+  announcement: DemandAnnouncement,
 ): boolean {
   const { host } = filter;
   const { broker: self, networkTtl: ttl } = demand.options;
-  const presence = presenceIn(host);
-  // Notes that the broker `name` has links to `more`, besides those that are known.
-  const infer = (name: string, ...more: readonly string[]): void => {
-    const peers = new Set([
-      ...(forwards.networkLinks.ofBroker(name, host)?.exits.map((one) => one.peer) ?? []),
-      ...more,
-    ]);
-    const exits = [...peers].map((one) => ({ peer: one, filter: passAll.options, ttl }));
-    forwards.noteLinkList({ kind: 'inferred', name, host, exits });
-  };
-  // The path of each general route that this broker has accepted from the announcement. `set` has a broker's new or
-  // changed routes. `leadsTo` is false if this broker has dropped the route, for example because its path is too long.
-  // A path runs from the neighbour to the route's broker. Its last element is taken from `broker`, because the lookups
-  // below need the id under which the route is stored.
-  const paths = brokers.flatMap(({ broker, set }) => {
-    const general = set.find(({ destination }) => destination === presence);
-    return general && demand.leadsTo(link, broker, presence) ? [[...general.path.slice(0, -1), broker]] : [];
-  });
-  for (const name of paths.map((path) => path.at(-1)!)) {
+  const paths = findAcceptedPaths(demand, link, host, announcement);
+  if (paths.length === 0) return false;
+
+  for (const path of paths) {
+    const broker = path.at(-1)!;
     // The list comes from the best route, and not from this announcement: a longer route may bring an outdated list
     // later. Links back to this broker are left out.
-    const exits = demand.findRoute(presence, name)?.route.want?.links?.filter((one) => one.peer !== self);
-    if (exits === undefined) infer(name);
-    else forwards.noteLinkList({ kind: 'announced', name, host, exits });
+    const exits = demand.findRoute(presenceIn(host), broker)?.route.want?.links?.filter((one) => one.peer !== self);
+    // A broker that lists no links keeps the peers that are known, but their filters count as unknown.
+    if (exits === undefined) inferLinks(forwards, { broker, host, ttl }, []);
+    else forwards.noteLinkList({ kind: 'announced', name: broker, host, exits });
   }
+
   for (const path of paths)
-    for (const [i, name] of path.slice(0, -1).entries())
-      if (forwards.networkLinks.ofBroker(name, host)?.kind !== 'announced') infer(name, path[i + 1]!);
-  if (paths.length > 0)
-    forwards.noteLinkList({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
-  return paths.length > 0;
+    for (const [i, broker] of path.slice(0, -1).entries()) {
+      const hasListedLinks = forwards.networkLinks.ofBroker(broker, host)?.kind === 'announced';
+      if (!hasListedLinks) inferLinks(forwards, { broker, host, ttl }, [path[i + 1]!]);
+    }
+
+  forwards.noteLinkList({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
+  return true;
+}
+
+/** Returns the paths of the announcement's general routes. Each runs from the neighbour to the route's broker. */
+function findAcceptedPaths(
+  demand: NetworkDemand,
+  link: string,
+  host: string,
+  { brokers }: DemandAnnouncement,
+): readonly (readonly string[])[] {
+  const presence = presenceIn(host);
+  return brokers.flatMap(({ broker, set: changedRoutes }) => {
+    const general = changedRoutes.find(({ destination }) => destination === presence);
+    // This broker may have dropped the route, for example because its path is too long.
+    if (general === undefined || !demand.leadsTo(link, broker, presence)) return [];
+    // The path must end with the id under which the route is stored.
+    return [[...general.path.slice(0, -1), broker]];
+  });
+}
+
+/** Notes that the broker has unfiltered links to its known peers and to `newPeers`. */
+function inferLinks(
+  forwards: MasterForwards,
+  { broker, host, ttl }: { readonly broker: string; readonly host: string; readonly ttl: number },
+  newPeers: readonly string[],
+): void {
+  const knownPeers = forwards.networkLinks.ofBroker(broker, host)?.exits.map(({ peer }) => peer) ?? [];
+  const exits = [...new Set([...knownPeers, ...newPeers])].map((peer) => ({ peer, filter: passAll.options, ttl }));
+  forwards.noteLinkList({ kind: 'inferred', name: broker, host, exits });
 }
 
 /**

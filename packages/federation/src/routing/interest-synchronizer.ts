@@ -16,6 +16,8 @@ const expiredPerCallMax = 1000;
 const visitedPerCallMax = 5000;
 /** How long an interest outlasts the filters that cut it off. Its topic may be moving to a link that connects later. */
 const cutOffMs = 10_000;
+/** As a due time, it has always passed. */
+const atOnceMs = 0;
 
 /** What the network's links, their filters, and the former clusters of a broker mean for its interests. */
 export interface InterestRules {
@@ -56,9 +58,9 @@ export interface InterestRules {
  * - An interest without a route is in `unreachableSince`. Unless it is durable, its broker is due when it expires.
  * - The work for one broker does not depend on the interests of the others (ADR 0063).
  *
- * A broker is *due* at its `dueMs`, when `applyChanges` examines its interests without a route; 0 means at once. An
- * interest that is *passed on* is announced to the neighbours as a *stored route*, so that they keep their messages for
- * the absent broker too. `StoredRoutes` has these routes, and those that the neighbours pass on.
+ * A broker is *due* at its `dueMs`, when `applyChanges` examines its interests without a route. An interest that is
+ * *passed on* is announced to the neighbours as a *stored route*, so that they keep their messages for the absent
+ * broker too. `StoredRoutes` has these routes, and those that the neighbours pass on.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -71,17 +73,17 @@ export class InterestSynchronizer {
   /** The interests of the replicated state that are not in `#brokers` yet, by `keyInHost`. */
   readonly #uncopied = new Map<string, InterestGroup>();
   /** When the interests that are cut off end. */
-  readonly #endsMs = new WeakMap<RemoteInterest, number>();
+  readonly #cutOffEndsMs = new WeakMap<RemoteInterest, number>();
   /** No broker is due before this time. */
   #nextMs = Infinity;
 
   /**
-   * `stored`: the interests in the replicated state when the mastership begins. They have no routes until links
+   * `logged`: the interests in the replicated state when the mastership begins. They have no routes until links
    * announce demand.
    */
   constructor(
     demand: NetworkDemand,
-    stored: Iterable<InterestGroup>,
+    logged: Iterable<InterestGroup>,
     holdMs: number,
     nowMs: number,
     rules: InterestRules,
@@ -90,7 +92,7 @@ export class InterestSynchronizer {
     this.#holdMs = holdMs;
     this.#startedMs = nowMs;
     this.#rules = rules;
-    for (const group of stored) this.#uncopied.set(keyInHost(group.broker, group.host), group);
+    for (const group of logged) this.#uncopied.set(keyInHost(group.broker, group.host), group);
     this.copySome();
   }
 
@@ -99,11 +101,11 @@ export class InterestSynchronizer {
     return this.#uncopied.size === 0;
   }
 
-  /** Copies the stored interests of the next brokers. A broker whose interests are needed earlier is copied then. */
+  /** Copies the logged interests of the next brokers. A broker whose interests are needed earlier is copied then. */
   copySome(): void {
     let left = visitedPerCallMax;
     for (const { broker, host } of this.#uncopied.values()) {
-      left -= this.#of(broker, host).size;
+      left -= this.#findOrAdd(broker, host).size;
       if (left <= 0) return;
     }
   }
@@ -115,7 +117,7 @@ export class InterestSynchronizer {
 
   /** Lets the next calls of `applyChanges` examine all interests that have no route. */
   recheck(): void {
-    for (const interests of this.#brokers.values()) this.#examineAt(interests, 0);
+    for (const interests of this.#brokers.values()) this.#examineAt(interests, atOnceMs);
   }
 
   /**
@@ -132,17 +134,17 @@ export class InterestSynchronizer {
       // destinations.
       if (isPresence(destination)) this.#handleGeneralRoute(broker, hostOf(destination));
       if (!isTopicDemand(destination)) continue;
-      const change = this.#updateInterest(this.#of(broker, hostOf(destination)), destination, nowMs);
+      const change = this.#updateInterest(this.#findOrAdd(broker, hostOf(destination)), destination, nowMs);
       if (change !== null) changes.push(change);
     }
-    for (const stored of this.#demand.stored.takeReceived()) this.#adopt(stored, nowMs, changes);
+    for (const passedOn of this.#demand.stored.takeReceived()) this.#adoptPassedOn(passedOn, nowMs, changes);
     if (nowMs >= this.#nextMs) this.#examineDue(nowMs, changes);
     return changes;
   }
 
   /** The durable interests of a broker in a virtual host. */
   durableOf(broker: string, host: string): readonly RemoteInterest[] {
-    return this.#of(broker, host)
+    return this.#findOrAdd(broker, host)
       .all()
       .filter(({ durable }) => durable);
   }
@@ -184,7 +186,7 @@ export class InterestSynchronizer {
   /** Like `endAll`, for the interests of all brokers in a virtual host. */
   endHost(host: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
     const brokers = [...this.#brokers.values(), ...this.#uncopied.values()].filter((one) => one.host === host);
-    const ending = brokers.flatMap(({ broker }) => this.#of(broker, host).all());
+    const ending = brokers.flatMap(({ broker }) => this.#findOrAdd(broker, host).all());
     return this.#endIfProposed(ending, propose);
   }
 
@@ -201,23 +203,23 @@ export class InterestSynchronizer {
   }
 
   /** Like `#find`, but adds the broker if it is unknown. */
-  #of(broker: string, host: string): BrokerInterests {
+  #findOrAdd(broker: string, host: string): BrokerInterests {
     return this.#find(broker, host) ?? this.#add(broker, host);
   }
 
   /** Returns the broker's interests, which it first copies from the replicated state if that has not happened yet. */
   #find(broker: string, host: string): BrokerInterests | undefined {
     const key = keyInHost(broker, host);
-    const stored = this.#uncopied.get(key);
-    if (stored === undefined) return this.#brokers.get(key);
+    const logged = this.#uncopied.get(key);
+    if (logged === undefined) return this.#brokers.get(key);
     this.#uncopied.delete(key);
     const interests = this.#add(broker, host);
-    for (const interest of stored.byDestination.values()) {
+    for (const interest of logged.byDestination.values()) {
       interests.set(interest);
       this.#markUnreachable(interests, interest.destination, this.#startedMs);
     }
     // A general route that has arrived meanwhile may end some of them.
-    if (this.#dependsOnOthers(interests)) this.#examineAt(interests, 0);
+    if (this.#dependsOnOthers(interests)) this.#examineAt(interests, atOnceMs);
     return interests;
   }
 
@@ -229,15 +231,15 @@ export class InterestSynchronizer {
 
   #endIfProposed(ending: readonly RemoteInterest[], propose: (changes: readonly InterestChange[]) => boolean): boolean {
     if (!propose(ending.map(({ destination, broker }) => ({ destination, broker, interest: null })))) return false;
-    for (const { destination, broker } of ending) this.#end(this.#of(broker, hostOf(destination)), destination);
+    for (const { destination, broker } of ending) this.#end(this.#findOrAdd(broker, hostOf(destination)), destination);
     return true;
   }
 
   /** A general route is the last part of an announcement, which may have withdrawn interests by not naming them. */
   #handleGeneralRoute(broker: string, host: string): void {
-    const own = this.#of(broker, host);
+    const own = this.#findOrAdd(broker, host);
     for (const interests of this.#brokers.values()) {
-      if (interests === own || this.#dependsOnOthers(interests)) this.#examineAt(interests, 0);
+      if (interests === own || this.#dependsOnOthers(interests)) this.#examineAt(interests, atOnceMs);
     }
   }
 
@@ -279,9 +281,12 @@ export class InterestSynchronizer {
     for (const [destination, lostMs] of unreachableSince) {
       if (changes.length >= countMax) return this.#examineAt(interests, dueMs);
       const interest = interests.get(destination)!;
-      const sinceMs = isAnnouncing && this.#hasExpired(interest, nowMs - lostMs) ? nowMs : lostMs;
+      // The route may yet come while the broker is announcing, so the time begins anew.
+      const getsMoreTime = isAnnouncing && this.#hasExpired(interest, nowMs - lostMs);
+      const sinceMs = getsMoreTime ? nowMs : lostMs;
       unreachableSince.set(destination, sinceMs);
-      if (this.#hasEnded(interests, interest, sinceMs, nowMs)) changes.push(this.#end(interests, destination));
+      const ending = this.#endIfDue(interests, interest, nowMs - sinceMs, nowMs);
+      if (ending !== null) changes.push(ending);
       else if (!interest.durable) this.#examineAt(interests, sinceMs + this.#holdMs);
     }
   }
@@ -291,77 +296,78 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Whether an interest that has had no route since `sinceMs` ends now. The first case that fits applies:
-   *
-   * 1. It is of a former cluster: it stays.
-   * 2. It has expired, or it is durable and an announcement has come to its general route without naming it
-   *    (`isWithdrawn`): it ends.
-   * 3. It is not cut off: it stays.
-   * 4. It is cut off: this call starts or continues its wait of `cutOffMs`, after which it ends.
+   * Ends an interest without a route if it has expired, is withdrawn, or has been cut off for `cutOffMs`. Null: it
+   * stays.
    */
-  #hasEnded(interests: BrokerInterests, interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
-    if (this.#rules.isKept(interest)) return false;
-    if (this.#hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.stored.isWithdrawn(interest)))
-      return true;
+  #endIfDue(
+    interests: BrokerInterests,
+    interest: RemoteInterest,
+    unreachableMs: number,
+    nowMs: number,
+  ): InterestChange | null {
+    const { destination, durable } = interest;
+    if (this.#rules.isKept(interest)) return null;
+    if (this.#hasExpired(interest, unreachableMs)) return this.#end(interests, destination);
+    // `isWithdrawn`: an announcement has come to its general route without naming the interest.
+    if (durable && this.#demand.stored.isWithdrawn(interest)) return this.#end(interests, destination);
+
     if (!this.#rules.isCutOff(interest)) {
-      this.#endsMs.delete(interest);
-      return false;
+      this.#cutOffEndsMs.delete(interest);
+      return null;
     }
-    const endMs = Math.min(this.#endsMs.get(interest) ?? Infinity, nowMs + cutOffMs);
-    this.#endsMs.set(interest, endMs);
-    if (endMs > nowMs) this.#examineAt(interests, endMs);
-    return endMs <= nowMs;
+    const endMs = Math.min(this.#cutOffEndsMs.get(interest) ?? Infinity, nowMs + cutOffMs);
+    if (endMs <= nowMs) return this.#end(interests, destination);
+    this.#cutOffEndsMs.set(interest, endMs);
+    this.#examineAt(interests, endMs);
+    return null;
   }
 
-  /** Stores an interest that a neighbour has passed on, unless this broker has a route or newer knowledge for it. */
-  #adopt({ broker, route }: FoundRoute, nowMs: number, changes: InterestChange[]): void {
+  /** Begins an interest that a neighbour has passed on, unless this broker has a route or newer knowledge for it. */
+  #adoptPassedOn({ broker, route }: FoundRoute, nowMs: number, changes: InterestChange[]): void {
     const { destination } = route;
     if (!isNamedTopic(destination) || this.#demand.findRoute(destination, broker) !== undefined) return;
-    const interests = this.#of(broker, hostOf(destination));
+    const interests = this.#findOrAdd(broker, hostOf(destination));
     const known = interests.get(destination);
-    if (known?.durable === true && (compareStamps(known.since, route.since) >= 0 || this.#rules.isKept(known))) return;
+    if (known?.durable === true) {
+      const isUpToDate = compareStamps(known.since, route.since) >= 0;
+      if (isUpToDate || this.#rules.isKept(known)) return;
+    }
     const interest = interestOf(broker, route);
     if (this.#demand.stored.isWithdrawn(interest)) return;
     changes.push(this.#set(interests, interest));
     this.#markUnreachable(interests, destination, nowMs);
   }
 
-  /**
-   * Updates the interest after a change of its route. Returns the change for the log; null: there is none. The first
-   * case that fits applies:
-   *
-   * 1. There is no route: the interest ends (`#hasEnded`), or becomes unreachable.
-   * 2. The interest is of a former cluster: only its reachability changes.
-   * 3. The route is older than the interest: the interest stays.
-   * 4. The route is a withdrawal: the interest ends.
-   * 5. The route begins or replaces the interest, unless both have the same stamp and durability.
-   */
+  /** Updates the interest after a change of its route. Returns the change for the log; null: there is none. */
   #updateInterest(interests: BrokerInterests, destination: string, nowMs: number): InterestChange | null {
-    const { broker } = interests;
     const known = interests.get(destination);
-    const route = this.#demand.findRoute(destination, broker)?.route;
-    if (route === undefined) {
-      if (known === undefined) return null;
-      if (this.#hasEnded(interests, known, nowMs, nowMs)) return this.#end(interests, destination);
-      this.#markUnreachable(interests, destination, nowMs);
-      return null;
-    }
+    const route = this.#demand.findRoute(destination, interests.broker)?.route;
+    if (route === undefined) return known === undefined ? null : this.#handleLostRoute(interests, known, nowMs);
     const { since, want } = route;
-    if (known !== undefined && this.#rules.isKept(known)) {
-      if (want === null) this.#markUnreachable(interests, destination, nowMs);
-      else this.#markReachable(interests, destination);
-      return null;
-    }
-    // Positive: the route is newer than the interest, or there is no interest. So 0 implies that `known` exists.
-    const order = known === undefined ? 1 : compareStamps(since, known.since);
+    const isWithdrawal = want === null;
     // Even an outdated announcement shows that the broker is reachable. A bridge stamps its announcements with a clock,
     // which may have been set back.
-    if (want !== null) this.#markReachable(interests, destination);
+    if (!isWithdrawal) this.#clearUnreachable(interests, destination);
+    if (known === undefined) return isWithdrawal ? null : this.#set(interests, interestOf(interests.broker, route));
+
+    // No announcement changes the interest of a former cluster.
+    if (this.#rules.isKept(known)) {
+      if (isWithdrawal) this.#markUnreachable(interests, destination, nowMs);
+      return null;
+    }
+    const order = compareStamps(since, known.since);
     // An outdated announcement that took a longer path.
     if (order < 0) return null;
-    if (want === null) return known === undefined ? null : this.#end(interests, destination);
-    if (order === 0 && known!.durable === want.durable) return null;
-    return this.#set(interests, interestOf(broker, route));
+    if (isWithdrawal) return this.#end(interests, destination);
+    const isRepetition = order === 0 && known.durable === want.durable;
+    return isRepetition ? null : this.#set(interests, interestOf(interests.broker, route));
+  }
+
+  #handleLostRoute(interests: BrokerInterests, interest: RemoteInterest, nowMs: number): InterestChange | null {
+    const unreachableMs = 0;
+    const ending = this.#endIfDue(interests, interest, unreachableMs, nowMs);
+    if (ending === null) this.#markUnreachable(interests, interest.destination, nowMs);
+    return ending;
   }
 
   #set(interests: BrokerInterests, interest: RemoteInterest): InterestChange {
@@ -371,15 +377,16 @@ export class InterestSynchronizer {
   }
 
   #end(interests: BrokerInterests, destination: string): InterestChange {
-    this.#markReachable(interests, destination);
+    this.#clearUnreachable(interests, destination);
     interests.delete(destination);
     return { destination, broker: interests.broker, interest: null };
   }
 
-  #markReachable(interests: BrokerInterests, destination: string): void {
+  /** Undoes `#markUnreachable` and the wait of `cutOffMs`, because the interest has a route again or ends. */
+  #clearUnreachable(interests: BrokerInterests, destination: string): void {
     this.#demand.stored.delete(interests.broker, destination);
     const interest = interests.get(destination);
-    if (interest !== undefined) this.#endsMs.delete(interest);
+    if (interest !== undefined) this.#cutOffEndsMs.delete(interest);
     interests.unreachableSince.delete(destination);
   }
 

@@ -1,11 +1,15 @@
-import type { ChosenLinkCredit, LinkDropCause, LinkFilter, NetworkLinks, OfferedMessage } from '@lockstep/core';
+import type { LinkChoice, LinkDropCause, LinkFilter, NetworkLinks, OfferedMessage } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
+import type { FoundRoute } from '../demand/best-routes.ts';
 import { isPresence, isRouteAround, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
 /** Greatest difference expected between the clocks of two masters. */
 const clockDifferenceMsMax = 60_000;
+
+/** As the size for `LinkCapacity.passes`, it checks only the destination. */
+export const anySize = 0;
 
 /**
  * The state of a link that routing depends on. A link's *capacity* for a destination is the number of messages that it
@@ -35,13 +39,14 @@ export interface LinkCapacity {
   hasRefusedLately(queue: string): boolean;
   /**
    * Whether a message may use the link at all, even for a pattern. It must pass `filter` and the link's limit on its
-   * size; with `bytes` 0, only the destination counts. A queue's message may not use the link while the link pauses
-   * that queue after a refusal.
+   * size. A queue's message may not use the link while the link pauses that queue after a refusal.
    */
   passes(destination: string, bytes: number): boolean;
 }
 
 type RoutedMessage = Omit<OfferedMessage, 'selects'>;
+/** The way of a topic's message does not depend on its age. */
+type TopicMessage = Pick<OfferedMessage, 'destination' | 'bytes' | 'path'>;
 
 export interface ReplayDelay {
   /**
@@ -96,20 +101,21 @@ export class MessageRouter {
    * Decides whether the link takes a queue's message, and returns the credit that the message uses. That is the credit
    * of the nearest demand behind the link; among equally near demands, the largest credit.
    *
-   * The result is a number if the message has already passed the link's peer, and may return there only at that time.
-   * It is null if the link does not take the message.
+   * A message that has already passed the link's peer may return there only after a delay.
    */
-  routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): ChosenLinkCredit | number | null {
+  routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): LinkChoice {
     const { destination, bytes, path, selects } = message;
     if (!link.passes(destination, bytes)) return null;
     let best: { readonly creditKey: string; readonly hops: number; readonly capacity: number } | null = null;
     for (const { link: name, route } of this.#demand.routesFor(destination)) {
       // `isTaking` is false while the queue is paused there, or its last workers are shutting down.
-      if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
+      if (name !== link.name || !isTaking(route)) continue;
+      const isSelected = route.want?.selectors?.some(selects) ?? true;
+      if (!isSelected) continue;
       const hops = route.path.length;
       const capacity = link.capacityFor(route.destination, nowMs);
-      if (capacity > 0 && (best === null || hops < best.hops || (hops === best.hops && capacity > best.capacity)))
-        best = { creditKey: route.destination, hops, capacity };
+      const isBetter: boolean = best === null || hops < best.hops || (hops === best.hops && capacity > best.capacity);
+      if (capacity > 0 && isBetter) best = { creditKey: route.destination, hops, capacity };
     }
     if (best !== null) {
       const allowedMs = this.earliestReturnMs(message, link.peer, nowMs);
@@ -137,12 +143,12 @@ export class MessageRouter {
   hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
     for (const { link: name, route } of this.#demand.routesFor(queue))
       if (name === link.name && isTaking(route) && link.capacityFor(route.destination, nowMs) > 0)
-        return link.passes(queue, 0);
-    return this.#takesStatic(link, queue, 0, nowMs);
+        return link.passes(queue, anySize);
+    return this.#takesStatic(link, queue, anySize, nowMs);
   }
 
   /** Why a topic message that cannot wait does not reach that broker. */
-  findDropCause(message: RoutedMessage, broker: string): LinkDropCause {
+  findDropCause(message: TopicMessage, broker: string): LinkDropCause {
     if (this.#demand.findAnyRoute(hostOf(message.destination), broker) === undefined) return 'link-down';
     const link = this.linkTo(message, broker);
     if (link === undefined) return 'link-refused';
@@ -162,7 +168,7 @@ export class MessageRouter {
       const link = this.#links.get(name);
       // `isRouteAround`: the path avoids `from`, so the messages would not go back there.
       if (link === undefined || counted.has(name) || !isRouteAround(route.path, from)) continue;
-      if (!isTaking(route) || !link.passes(destination, 0)) continue;
+      if (!isTaking(route) || !link.passes(destination, anySize)) continue;
       counted.add(name);
       forwardable += link.forwardableFor(route.destination, backlogAt(name));
     }
@@ -191,56 +197,72 @@ export class MessageRouter {
   /**
    * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now.
    *
-   * Routes arrive over a new link in this order, possibly in several parts:
-   *
-   * - First comes each broker's route for replies, its demand for temporary destinations.
-   * - Then come the remaining routes, broker by broker, with each broker's general route as its last. The neighbour's
-   *   own routes follow those that it passes on, so its demand for a topic may arrive sooner over a detour.
-   *
-   * Guarantee: a neighbour's messages do not begin on a detour only because its announcement is incomplete. Later
-   * messages on the direct link would overtake them. From its route for replies until its general route, the direct
-   * link therefore gets all messages that it passes.
-   *
-   * The order of preference is:
-   *
-   * 1. The direct link to a neighbour, if the topic's route uses it or the neighbour is still announcing over it.
-   * 2. The link of the topic's route, or of the general route if the topic has none.
-   * 3. If a filter on the route of case 2 stops the topic: the shortest detour that takes the message.
-   * 4. If the link of case 2 does not pass the message for another reason, and the topic has no route: a parallel link
-   *    to the same neighbour.
-   *
-   * Cases 1 and 2 do not check `isSending`. A route exists only over a connected link, and the caller decides what
-   * happens while that link cannot send yet. Cases 3 and 4 choose among links that may be down, so they check it.
+   * The link of a route is returned even if it is not `isSending`. A route exists only over a connected link, and the
+   * caller decides what happens while that link cannot send yet.
    */
-  linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
+  linkTo(message: TopicMessage, broker: string): LinkCapacity | undefined {
+    const { destination, bytes } = message;
     const host = hostOf(destination);
     // The general route, or the route for replies while that is missing. Without either, all of the broker's topics
     // wait, so that those which have a route do not overtake the others.
-    const general = this.#demand.findAnyRoute(host, broker);
-    if (general === undefined) return undefined;
-    const routes = this.#demand.routesFor(destination);
-    const forReplies = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
-    // A path of one broker shows that the broker is a neighbour.
-    const direct = forReplies?.route.path.length === 1 ? this.#links.get(forReplies.link) : undefined;
-    if (direct !== undefined) {
-      // The direct link has not brought the general route yet: `general` is a detour, or only the route for replies.
-      const isAnnouncing = general.route.path.length > 1 || !isPresence(general.route.destination);
-      const isPreferred = isAnnouncing || routes.some((found) => found.broker === broker && found.link === direct.name);
-      if (isPreferred && direct.passes(destination, bytes)) return direct;
-    }
-    const topicRoute = routes.find((found) => found.broker === broker);
-    const { link: name, route } = topicRoute ?? general;
+    const brokerRoute = this.#demand.findAnyRoute(host, broker);
+    if (brokerRoute === undefined) return undefined;
+    const topicRoutes = this.#demand.routesFor(destination);
+    const direct = this.#findPreferredDirectLink(host, brokerRoute, topicRoutes);
+    if (direct?.passes(destination, bytes) === true) return direct;
+
+    const topicRoute = topicRoutes.find((found) => found.broker === broker);
+    const { link: name, route } = topicRoute ?? brokerRoute;
     const link = this.#links.get(name);
     if (link === undefined) return undefined;
-    const takes = (other?: LinkCapacity): boolean => other?.isSending === true && other.passes(destination, bytes);
     // General routes and those of patterns can pass a filter that stops this topic.
-    if (!link.filter.passes(destination) || !this.#networkLinks.admits(destination, route.path)) {
-      const detours = this.#networkLinks.linksTo(destination, broker, path);
-      return detours.map((one) => this.#links.get(one)).find(takes);
-    }
+    const isStopped = !link.filter.passes(destination) || !this.#networkLinks.admits(destination, route.path);
+    if (isStopped) return this.#findDetour(message, broker);
     if (link.passes(destination, bytes)) return link;
     // The link does not take the message, for example for its size. Without a route of the topic itself, a parallel
     // link to the same neighbour may.
-    return topicRoute ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
+    return topicRoute === undefined ? this.#findParallelLink(message, link) : undefined;
   }
+
+  /**
+   * If the broker is a neighbour, returns the direct link to it, provided that a route of the topic uses that link or
+   * the neighbour is still announcing over it.
+   *
+   * A neighbour's messages must not begin on a detour only because its announcement is incomplete, or later messages on
+   * the direct link would overtake them. Routes arrive over a new link in this order, possibly in several parts:
+   *
+   * 1. Each broker's route for replies, its demand for temporary destinations.
+   * 2. The remaining routes, broker by broker, with each broker's general route as its last. The neighbour's own routes
+   *    follow those that it passes on, so its demand for a topic may arrive sooner over a detour.
+   */
+  #findPreferredDirectLink(
+    host: string,
+    { broker, route: brokerRoute }: FoundRoute,
+    topicRoutes: readonly FoundRoute[],
+  ): LinkCapacity | undefined {
+    const forReplies = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+    const isNeighbour = forReplies?.route.path.length === 1;
+    if (!isNeighbour) return undefined;
+    const { link } = forReplies;
+    const hasAnnouncedAll = isPresence(brokerRoute.destination) && brokerRoute.path.length === 1;
+    const isPreferred = !hasAnnouncedAll || topicRoutes.some((found) => found.broker === broker && found.link === link);
+    return isPreferred ? this.#links.get(link) : undefined;
+  }
+
+  /** Returns the link that begins the shortest way to the broker on which all filters admit the message. */
+  #findDetour(message: TopicMessage, broker: string): LinkCapacity | undefined {
+    return this.#networkLinks
+      .linksTo(message.destination, broker, message.path)
+      .map((name) => this.#links.get(name))
+      .find((link) => link !== undefined && takesNow(link, message));
+  }
+
+  #findParallelLink(message: TopicMessage, { peer }: LinkCapacity): LinkCapacity | undefined {
+    return [...this.#links.values()].find((link) => link.peer === peer && takesNow(link, message));
+  }
+}
+
+/** For a link that no route names, and that may therefore be down. */
+function takesNow(link: LinkCapacity, { destination, bytes }: TopicMessage): boolean {
+  return link.isSending && link.passes(destination, bytes);
 }

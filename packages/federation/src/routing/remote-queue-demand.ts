@@ -2,6 +2,7 @@ import { hasWildcard } from '@lockstep/core';
 import type {
   ChosenLinkCredit,
   ForwardedMessage,
+  LinkChoice,
   OfferedMessage,
   QueueOnLink,
   RemoteConsumer,
@@ -9,10 +10,12 @@ import type {
 } from '@lockstep/core';
 import { hostOf } from '@lockstep/kernel';
 
+import type { FoundRoute } from '../demand/best-routes.ts';
 import { isCollecting, presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { unaddressed } from '../protocol/held-lanes.ts';
 import type { Link } from '../protocol/link.ts';
+import { anySize } from './message-router.ts';
 import type { MessageRouter } from './message-router.ts';
 
 /**
@@ -22,8 +25,12 @@ import type { MessageRouter } from './message-router.ts';
 const staticDistance = 1000;
 /** Queues that are resumed in one turn, of all that wait for the same link or pattern. */
 const resumedPerTurnMax = 100;
-/** In place of a pattern: the queues that wait for the link's window, and not for credit. */
-const wholeLink = '';
+/** The selector of a consumer that takes all messages. */
+const selectsAll = '';
+
+const freeWindow = Symbol('free window');
+/** What a queue waits for on a link: the credit of that pattern, or a free window. */
+type WaitReason = string | typeof freeWindow;
 
 export interface RemoteQueueDemandParts {
   /**
@@ -67,12 +74,12 @@ export interface RemoteQueueDemandParts {
 export class RemoteQueueDemand implements RemoteDemand {
   readonly #parts: RemoteQueueDemandParts;
   /**
-   * The queues that wait, by link and then by what they wait for: the credit of a pattern, or the link's window
-   * (`wholeLink`). Each set is in the order of the queues' turns. No inner map or set is empty.
+   * The queues that wait, by link and then by what they wait for. Each set is in the order of the queues' turns. No
+   * inner map or set is empty.
    *
    * A queue that waits for the credit of its own name needs no entry, because the grant names it (`resume`).
    */
-  readonly #blocked = new Map<string, Map<string, Set<string>>>();
+  readonly #blocked = new Map<string, Map<WaitReason, Set<string>>>();
   /** The queue whose message was last offered to each link while its window was open. */
   readonly #lastServed = new Map<string, string>();
   /** What the next `takeResumed` returns. */
@@ -83,7 +90,7 @@ export class RemoteQueueDemand implements RemoteDemand {
   }
 
   consumersFor(queue: string): readonly RemoteConsumer[] {
-    const { demand, links, prefersLocal, isDeclared } = this.#parts;
+    const { demand, links } = this.#parts;
     const routes = demand.routesFor(queue);
     // A broker with an exclusive consumer announces a *claim*, and all brokers agree on the claim that wins.
     const exclusiveLink = demand.claims.findExclusive(queue)?.link;
@@ -92,22 +99,28 @@ export class RemoteQueueDemand implements RemoteDemand {
       const behind = routes.filter((found) => found.link === name);
       const isStatic = link.isStatic(queue);
       if (behind.length === 0 && !isStatic) return [];
-      // The empty selector stands for a consumer that takes all messages.
-      const selectors = behind.flatMap(({ route }) => route.want?.selectors ?? ['']);
-      const hops = isStatic ? staticDistance : Math.min(...behind.map(({ route }) => route.path.length));
+      const selectors = behind.flatMap(({ route }) => route.want?.selectors ?? [selectsAll]);
+      const allCollect = behind.every(({ route }) => isCollecting(route));
       return [
         {
           link: name,
           peer,
           bytesMax,
           brokers: behind.map(({ broker }) => broker),
-          selectors: isStatic || selectors.includes('') ? null : selectors,
-          distance: behind.length > 0 && !prefersLocal(name) ? 0 : hops,
+          selectors: isStatic || selectors.includes(selectsAll) ? null : selectors,
+          distance: this.#distanceOf(name, behind, isStatic),
           exclusive: name === exclusiveLink,
-          hasOwnCopies: !isStatic && behind.every(({ route }) => isCollecting(route)) && isDeclared(queue),
+          hasOwnCopies: !isStatic && allCollect && this.#parts.isDeclared(queue),
         },
       ];
     });
+  }
+
+  /** `behind`: the queue's routes over the link. */
+  #distanceOf(link: string, behind: readonly FoundRoute[], isStatic: boolean): number {
+    const ranksLikeLocalClients = behind.length > 0 && !this.#parts.prefersLocal(link);
+    if (ranksLikeLocalClients) return 0;
+    return isStatic ? staticDistance : Math.min(...behind.map(({ route }) => route.path.length));
   }
 
   isReachable(broker: string, host: string): boolean {
@@ -122,7 +135,7 @@ export class RemoteQueueDemand implements RemoteDemand {
   passesRefused(topic: string, broker: string): boolean {
     const link = this.#linkTowards(broker, hostOf(topic));
     if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
-    return !link.lanes.hasRefusedLately(topic, broker) && canTake(link, wholeLink, this.#parts.now());
+    return !link.lanes.hasRefusedLately(topic, broker) && hasFreeWindow(link, this.#parts.now());
   }
 
   /** After false, the queue waits for the window if that is full, and otherwise for credit. */
@@ -131,25 +144,24 @@ export class RemoteQueueDemand implements RemoteDemand {
     const link = links.get(name);
     const nowMs = now();
     if (link === undefined) return false;
-    if (!canTake(link, wholeLink, nowMs)) {
-      this.#block(name, wholeLink, queue);
+    if (!hasFreeWindow(link, nowMs)) {
+      this.#block(name, freeWindow, queue);
       return false;
     }
     if (router.hasCapacity(queue, link, nowMs)) return true;
-    // If the link stops the queue itself, for example because its lane is held, more credit would not help. The size 0
-    // leaves the limit on a message's size out of the check.
-    if (link.passes(queue, 0)) this.#blockForPatterns(name, queue);
+    // If the link stops the queue itself, for example because its lane is held, more credit would not help.
+    if (link.passes(queue, anySize)) this.#blockForPatterns(name, queue);
     return false;
   }
 
   /** True if messages of the queue wait because the link is busy. */
   waitsForLink(queue: string, link: string): boolean {
-    return this.#blocked.get(link)?.get(wholeLink)?.has(queue) === true;
+    return this.#blocked.get(link)?.get(freeWindow)?.has(queue) === true;
   }
 
   /** True if any queue waits because the link is busy. */
   isAwaited(link: string): boolean {
-    return this.#blocked.get(link)?.has(wholeLink) === true;
+    return this.#blocked.get(link)?.has(freeWindow) === true;
   }
 
   /** The link may have credit for the queue again. */
@@ -159,21 +171,19 @@ export class RemoteQueueDemand implements RemoteDemand {
 
   /** Returns queues for which links may have credit again. If there are any, call it again in the next turn. */
   takeResumed(): readonly QueueOnLink[] {
-    for (const [name, byPattern] of this.#blocked) {
+    for (const [name, byReason] of this.#blocked) {
       const link = this.#parts.links.get(name);
-      for (const [pattern, queues] of byPattern) {
-        // The link or the pattern's demand is gone, so no credit will come.
-        const isOver =
-          link === undefined || (pattern !== wholeLink && this.#parts.demand.routesNamed(pattern).length === 0);
-        if (!isOver && canTake(link, pattern, this.#parts.now())) this.#resumeSome(name, queues);
-        if (isOver || queues.size === 0) byPattern.delete(pattern);
+      for (const [reason, queues] of byReason) {
+        const waitsInVain = link === undefined || this.#hasDemandEnded(reason);
+        if (!waitsInVain && isAvailable(link, reason, this.#parts.now())) this.#resumeSome(name, queues);
+        if (waitsInVain || queues.size === 0) byReason.delete(reason);
       }
-      if (byPattern.size === 0) this.#blocked.delete(name);
+      if (byReason.size === 0) this.#blocked.delete(name);
     }
     return this.#resumed.splice(0);
   }
 
-  choose(message: OfferedMessage, name: string): ChosenLinkCredit | number | null {
+  choose(message: OfferedMessage, name: string): LinkChoice {
     const link = this.#parts.links.get(name);
     const nowMs = this.#parts.now();
     if (link?.window.isOpen !== true) return null;
@@ -207,7 +217,13 @@ export class RemoteQueueDemand implements RemoteDemand {
 
   #linkTowards(broker: string, host: string): Link<ForwardedMessage> | undefined {
     const { demand, links } = this.#parts;
-    return links.get(demand.findAnyRoute(host, broker)?.link ?? '');
+    const route = demand.findAnyRoute(host, broker);
+    return route && links.get(route.link);
+  }
+
+  /** Whether the queues wait for the credit of a pattern that nobody wants any more. */
+  #hasDemandEnded(reason: WaitReason): boolean {
+    return reason !== freeWindow && this.#parts.demand.routesNamed(reason).length === 0;
   }
 
   /** Lets the queue wait for the credit of each pattern behind the link that matches it. */
@@ -216,9 +232,9 @@ export class RemoteQueueDemand implements RemoteDemand {
       if (via === link && hasWildcard(route.destination)) this.#block(link, route.destination, queue);
   }
 
-  #block(link: string, pattern: string, queue: string): void {
-    const byPattern = this.#blocked.getOrInsertComputed(link, () => new Map());
-    byPattern.getOrInsertComputed(pattern, () => new Set()).add(queue);
+  #block(link: string, reason: WaitReason, queue: string): void {
+    const byReason = this.#blocked.getOrInsertComputed(link, () => new Map());
+    byReason.getOrInsertComputed(reason, () => new Set()).add(queue);
   }
 
   #resumeSome(link: string, queues: Set<string>): void {
@@ -234,7 +250,13 @@ export class RemoteQueueDemand implements RemoteDemand {
   }
 }
 
-/** Whether the link's window is free, and the link has credit for the pattern, unless that is `wholeLink`. */
-function canTake(link: Link<ForwardedMessage>, pattern: string, nowMs: number): boolean {
-  return link.window.isOpen && (pattern === wholeLink ? link.freeWindow(nowMs) : link.capacityFor(pattern, nowMs)) > 0;
+/** The window limits both the bytes and the number of messages. */
+function hasFreeWindow(link: Link<ForwardedMessage>, nowMs: number): boolean {
+  return link.window.isOpen && link.freeWindow(nowMs) > 0;
+}
+
+/** A pattern's credit counts as available only while the window is free too. */
+function isAvailable(link: Link<ForwardedMessage>, reason: WaitReason, nowMs: number): boolean {
+  if (reason === freeWindow) return hasFreeWindow(link, nowMs);
+  return link.window.isOpen && link.capacityFor(reason, nowMs) > 0;
 }

@@ -27,8 +27,14 @@ export function isKeptInterest(
   { kept }: MasterForwards,
   { destination, broker, durable, since }: RemoteInterest,
 ): boolean {
-  return kept.size > 0 && durable && since[0] < (kept.get(forwardQueueName(destination, broker))?.incarnation ?? 0);
+  if (kept.size === 0 || !durable) return false;
+  const [announcedIn] = since;
+  const newCluster = kept.get(forwardQueueName(destination, broker));
+  return newCluster !== undefined && announcedIn < newCluster.incarnation;
 }
+
+/** The first incarnation of a broker that announces none. No interest is older. */
+const unknownFounding = 0;
 
 /** `listEnded` reports a broker for this long. */
 const reportedMs = 600_000;
@@ -38,6 +44,15 @@ export interface EndedSubscriptions {
   readonly broker: string;
   /** The number of their topics and patterns. */
   readonly topics: number;
+}
+
+/** A cluster that has connected under a known broker's id, without that broker's data. */
+interface NewCluster {
+  /** Its first incarnation. */
+  readonly founded: number;
+  readonly noticedAtMs: number;
+  /** Null: messages were waiting, so the former cluster's subscriptions are kept. */
+  readonly endedSubscriptions: EndedSubscriptions | null;
 }
 
 /**
@@ -69,11 +84,8 @@ export class ReplacedBrokers {
   readonly #discarded = new Set<string>();
   /** The topics and patterns whose kept messages an operator has handed over to the new cluster. */
   readonly #handedOver = new WeakMap<Founding, ReadonlySet<string>>();
-  /**
-   * By queue: the last new cluster of its broker, noticed at `atMs`. `founded` is its first incarnation. `ended` is
-   * what has ended with it; null: the queue had messages, so nothing has ended.
-   */
-  readonly #newClusters = new Map<string, { founded: number; ended: EndedSubscriptions | null; atMs: number }>();
+  /** By queue: the last new cluster of its broker. */
+  readonly #newClusters = new Map<string, NewCluster>();
 
   constructor(forwards: MasterForwards, demand: NetworkDemand, interests: InterestSynchronizer) {
     this.#forwards = forwards;
@@ -86,23 +98,24 @@ export class ReplacedBrokers {
    * stopped being kept, which the synchronizer must examine again.
    */
   update(changes: readonly DemandChange[], nowMs: number): readonly DemandChange[] {
-    const ended = new Set<string>();
+    const toRelease = new Set<string>();
     for (const { destination, broker } of changes) {
       // Only two announced routes name a broker's first incarnation: that to the broker itself (its *presence*), and
-      // that for its temporary destinations.
+      // that for its temporary destinations. A queue is thus examined only when one of these changes.
       if (!isPresence(destination) && plainName(destination) !== temporaryDestinationDemand) continue;
-      const queue = forwardQueueIn(hostOf(destination), broker);
-      const isFormerClusterBack = this.#examine(queue, nowMs);
-      if (isFormerClusterBack) ended.add(queue);
+      const host = hostOf(destination);
+      const queue = forwardQueueIn(host, broker);
+      const founded = this.#findFounding(broker, host);
+      if (founded === null || !this.#needsDecision(queue, founded)) continue;
+      // A durable interest from before the founding belongs to a former cluster. Without one, the connected cluster is
+      // the one for which the messages wait.
+      const formerTopics = this.#interests.durableOf(broker, host).filter(({ since }) => since[0] < founded).length;
+      if (formerTopics > 0) this.#handleNewCluster(queue, founded, formerTopics, nowMs);
+      else if (this.#forwards.kept.has(queue)) toRelease.add(queue);
     }
-    for (const [queue, { through }] of this.#forwards.kept) if (this.#isGone(queue, through)) ended.add(queue);
-    return [...ended].flatMap((queue) => {
-      // The incarnation 0 deletes the `Founding`.
-      this.#forwards.keep(queue, 0);
-      this.#discarded.delete(queue);
-      this.#interests.recheck();
-      return this.#interests.durableOf(bareName(queue), hostOf(queue));
-    });
+    for (const [queue, { through }] of this.#forwards.kept)
+      if (this.#hasNothingToKeep(queue, through)) toRelease.add(queue);
+    return [...toRelease].flatMap((queue) => this.#stopKeeping(queue));
   }
 
   /** Whether the message stays in its queue, because the cluster that is connected as its broker must not get it. */
@@ -139,8 +152,8 @@ export class ReplacedBrokers {
    * Lists the brokers that have started without their data within the last ten minutes, while nothing waited for them.
    */
   listEnded(nowMs: number): readonly EndedSubscriptions[] {
-    return [...this.#newClusters.values()].flatMap(({ ended, atMs }) =>
-      ended !== null && nowMs - atMs < reportedMs ? [ended] : [],
+    return [...this.#newClusters.values()].flatMap(({ endedSubscriptions, noticedAtMs }) =>
+      endedSubscriptions !== null && nowMs - noticedAtMs < reportedMs ? [endedSubscriptions] : [],
     );
   }
 
@@ -152,52 +165,47 @@ export class ReplacedBrokers {
     this.#discarded.add(queue);
   }
 
-  /**
-   * Compares the founding that the queue's broker announces with its durable interests. True: the former cluster is
-   * back, so the caller must stop keeping the messages. The first case that fits applies:
-   *
-   * 1. The broker is unreachable, its founding is recorded already, or `mayRemove` is false: nothing happens.
-   * 2. The queue is empty, and the cluster is known already or names no founding: nothing happens.
-   * 3. No durable interest is older than the founding, as always with `founded` 0. The connected cluster is then the
-   *    one for which the messages wait, and the result is true if they were kept.
-   * 4. The cluster is new, and the queue is empty: `listEnded` reports it.
-   * 5. The cluster is new, and messages wait: they are kept from now on.
-   *
-   * Nothing repeats a call that has ended in case 1. The queue is examined again only when one of the two routes that
-   * name the founding changes.
-   */
-  #examine(queue: string, nowMs: number): boolean {
-    const broker = bareName(queue);
-    const host = hostOf(queue);
-    const founded = this.#findFounding(broker, host);
-    const kept = this.#forwards.kept.get(queue);
+  /** Whether the announced founding can begin or end the keeping, or is news for `listEnded`. */
+  #needsDecision(queue: string, founded: number): boolean {
     // `mayRemove` permits deleting messages from forward queues, which `discard` needs in order to end the keeping. It
     // is false only until the log has the entry `beginForwardQueues`, which the broker's first link causes.
-    if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return false;
-    const isKnown = this.#newClusters.get(queue)?.founded === founded;
-    const holdsMessages = this.#forwards.holdsMessages(queue);
-    if (!holdsMessages && (isKnown || founded === 0)) return false;
-    // A durable interest from before the founding belongs to a former cluster.
-    const topics = this.#interests.durableOf(broker, host).filter(({ since }) => since[0] < founded).length;
-    if (topics === 0) return kept !== undefined;
-    this.#newClusters.set(queue, { founded, ended: holdsMessages ? null : { broker, topics }, atMs: nowMs });
-    if (!holdsMessages) return false;
-    this.#forwards.keep(queue, founded);
-    this.#discarded.delete(queue);
-    return false;
+    if (!this.#forwards.mayRemove) return false;
+    const isRecorded = founded === this.#forwards.kept.get(queue)?.incarnation;
+    if (isRecorded) return false;
+    if (this.#forwards.holdsMessages(queue)) return true;
+    return founded !== unknownFounding && founded !== this.#newClusters.get(queue)?.founded;
   }
 
-  /** Returns the first incarnation that the broker has last announced; 0: it names none; null: it can't be reached. */
+  /** Keeps the queue's messages for the former cluster. If there are none, that cluster's subscriptions end. */
+  #handleNewCluster(queue: string, founded: number, formerTopics: number, nowMs: number): void {
+    const holdsMessages = this.#forwards.holdsMessages(queue);
+    const endedSubscriptions = holdsMessages ? null : { broker: bareName(queue), topics: formerTopics };
+    this.#newClusters.set(queue, { founded, noticedAtMs: nowMs, endedSubscriptions });
+    if (!holdsMessages) return;
+    this.#forwards.keep(queue, founded);
+    this.#discarded.delete(queue);
+  }
+
+  /** Returns the broker's durable interests, which the synchronizer must examine again. */
+  #stopKeeping(queue: string): readonly RemoteInterest[] {
+    // The incarnation 0 deletes the `Founding`.
+    this.#forwards.keep(queue, 0);
+    this.#discarded.delete(queue);
+    this.#interests.recheck();
+    return this.#interests.durableOf(bareName(queue), hostOf(queue));
+  }
+
+  /** Returns the first incarnation that the broker has last announced; null: it can't be reached. */
   #findFounding(broker: string, host: string): number | null {
     const destinations = [presenceIn(host), inHost(host, temporaryDestinationDemand)];
     const [latest] = destinations
       .flatMap((destination) => this.#demand.findRoute(destination, broker)?.route ?? [])
       .sort((one, other) => compareStamps(other.since, one.since));
-    return latest === undefined ? null : (latest.want?.founded ?? 0);
+    return latest === undefined ? null : (latest.want?.founded ?? unknownFounding);
   }
 
   /** Whether nothing is left to keep: the queue is empty, or `discard` has deleted its messages up to `through`. */
-  #isGone(queue: string, through: number): boolean {
+  #hasNothingToKeep(queue: string, through: number): boolean {
     if (!this.#forwards.holdsMessages(queue)) return true;
     return this.#discarded.has(queue) && (this.#forwards.next(queue, 0)?.position ?? Infinity) > through;
   }

@@ -6,8 +6,11 @@ import type { ConnectionPort } from '../broker-links.ts';
 import type { DemandChange } from '../demand/network-demand.ts';
 import type { LinkContext } from '../link-context.ts';
 import type { GapNotice } from '../protocol/messages.ts';
+import { anySize } from '../routing/message-router.ts';
 
-/** The interval between the notices that no message follows. */
+/**
+ * A notice goes directly before the next message for its broker. Without such a message, notices go at this interval.
+ */
 const reportEveryMs = 1000;
 /** No route is this long, so a notice with more hops has gone in a circle. */
 const hopsMax = 64;
@@ -41,7 +44,7 @@ export class GapReporter {
   /** By link. */
   readonly #carried = new Map<string, CarriedTopics>();
   /** The keys of `untoldGaps`, with this master's proposals. */
-  readonly #logged: Set<string>;
+  readonly #loggedUntold: Set<string>;
   /** The records of this broker itself whose entries wait for the log. */
   readonly #proposing = new WeakSet<BrokerGap>();
   #nextReportMs = 0;
@@ -51,7 +54,8 @@ export class GapReporter {
     this.#context = context;
     this.#connections = connections;
     this.#missed = unstored.missed;
-    this.#logged = new Set(state.untoldGaps.keys());
+    this.#loggedUntold = new Set(state.untoldGaps.keys());
+    // The log has only the time of the first loss, so each gap covers all topics from then until now.
     for (const { broker, host, sinceMs } of state.untoldGaps.values()) {
       this.#missed.addMessage(broker, inHost(host, allTopics), sinceMs);
       unstored.noteMissedNow(broker, inHost(host, allTopics));
@@ -135,7 +139,7 @@ export class GapReporter {
     if (missed.broker === self.broker) return this.#tellSubscribers(missed);
     const general = demand.findAnyRoute(missed.host, missed.broker);
     if (general !== undefined)
-      for (const [link, topics] of this.#takeByLink(missed, general.link)) this.#send(link, missed, topics);
+      for (const [link, topics] of this.#takeRoutedTopics(missed, general.link)) this.#send(link, missed, topics);
     if (missed.topics.size === 0) this.#missed.delete(missed);
     this.#logUntold(missed);
   }
@@ -153,26 +157,42 @@ export class GapReporter {
   }
 
   /**
-   * Removes the topics that have a route from the record, and returns them by link. A topic's name takes the way of its
-   * messages, so it passes no filter that stops them. `generalLink` leads to the broker regardless of filters.
+   * Removes the topics that an open link can report from the record, and returns them by link. It also removes those
+   * that filters keep from the broker. The others stay for a later notice.
    */
-  #takeByLink({ broker, host, topics }: BrokerGap, generalLink: string): ReadonlyMap<string, readonly string[]> {
-    const { local, router, links } = this.#context;
+  #takeRoutedTopics(missed: BrokerGap, generalLink: string): ReadonlyMap<string, readonly string[]> {
+    const { local, links } = this.#context;
+    const { broker, topics } = missed;
     const byLink = new Map<string, string[]>();
     for (const topic of topics) {
-      const routed = router.linkTo({ destination: topic, path: [], arrivedMs: 0, bytes: 0 }, broker)?.name;
-      const link = routed ?? (hasWildcard(topic) ? generalLink : undefined);
+      const way = this.#findWay(missed, topic, generalLink);
+      if (way === null) {
+        if (local.state.isExcluded(topic, broker, [])) topics.delete(topic);
+        continue;
+      }
       // The routes of a link that has just broken end over several turns.
-      if (link !== undefined && links.get(link)?.state === 'open') {
-        const named = routed === undefined ? inHost(host, allTopics) : topic;
-        byLink.set(link, [...(byLink.get(link) ?? []), named]);
-        topics.delete(topic);
-      } else if (link === undefined && local.state.isExcluded(topic, broker, [])) topics.delete(topic);
+      if (links.get(way.link)?.state !== 'open') continue;
+      byLink.getOrInsert(way.link, []).push(way.reportedAs);
+      topics.delete(topic);
     }
     return byLink;
   }
 
-  /** The notice passes the link's outbox. Its timestamps keep the mark from older messages that still wait there. */
+  /**
+   * A topic's name takes the way of its messages, so it passes no filter that stops them. A pattern without such a way
+   * takes `generalLink`, which leads to the broker regardless of filters, and is then reported as all topics.
+   */
+  #findWay(
+    { broker, host }: BrokerGap,
+    topic: string,
+    generalLink: string,
+  ): { link: string; reportedAs: string } | null {
+    const link = this.#context.router.linkTo({ destination: topic, path: [], bytes: anySize }, broker);
+    if (link !== undefined) return { link: link.name, reportedAs: topic };
+    return hasWildcard(topic) ? { link: generalLink, reportedAs: inHost(host, allTopics) } : null;
+  }
+
+  /** The notice overtakes the link's outbox. Its timestamps keep the mark off the older messages that wait there. */
   #send(name: string, { broker, firstMs, lastMs, hops }: BrokerGap, topics: readonly string[]): void {
     if (this.#context.links.get(name)?.takesGaps !== true) return;
     const notice = { type: 'gap', broker, topics, firstMs, lastMs, hops: hops + 1 } as const;
@@ -184,9 +204,9 @@ export class GapReporter {
   #logUntold({ key, broker, host, topics, firstMs }: BrokerGap): void {
     const { local, proposals } = this.#context;
     const isUntold = topics.size > 0;
-    if (isUntold === this.#logged.has(key)) return;
-    if (isUntold) this.#logged.add(key);
-    else this.#logged.delete(key);
+    if (isUntold === this.#loggedUntold.has(key)) return;
+    if (isUntold) this.#loggedUntold.add(key);
+    else this.#loggedUntold.delete(key);
     const gap = { broker, host, sinceMs: Math.floor(firstMs) };
     proposals.add(() => local.propose({ type: 'untoldGap', gap, isUntold }));
   }

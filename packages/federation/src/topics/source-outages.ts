@@ -4,13 +4,17 @@ import { presenceIn } from '../demand/demand-route.ts';
 import type { LinkContext } from '../link-context.ts';
 
 /** Two brokers notice the end of their connection at times that differ by up to this part of `holdMs`. */
-const marginShare = 1 / 4;
+const noticeMarginShare = 1 / 4;
+/** After a fail-over, links return within this part of `holdMs`: 15 s if that is a minute. */
+const failOverShare = 1 / 4;
 /** The clock of the other broker may be behind by this much. */
 const clockMarginMs = 1000;
 
-/** A time in which a source cannot be reached in the virtual host `host`. The source keeps no messages from `gapFromMs` on. */
+/** A time in which a source cannot be reached. */
 interface Outage {
+  /** The virtual host. */
   readonly host: string;
+  /** The source keeps no messages from this time on. */
   readonly gapFromMs: number;
   /** The subscribers have been told while the outage lasts. */
   isReported: boolean;
@@ -46,29 +50,39 @@ export class SourceOutages {
     this.#earlierSenders = new Set(Array.from(context.local.state.receivedProgress(), ({ id }) => id.broker));
   }
 
-  /**
-   * A link or a route to that broker has come or gone. If the source is lost, an outage begins. If it has returned too
-   * late, the gap is reported. Otherwise nothing is reported.
-   */
+  /** A link or a route to that broker has come or gone. */
   update(broker: string, host: string): void {
+    const wasReached = this.#reached.has(keyInHost(broker, host));
+    const isReached = this.#isReached(broker, host);
+    if (wasReached && !isReached) this.#beginOutage(broker, host);
+    if (!wasReached && isReached) this.#endOutage(broker, host);
+  }
+
+  #beginOutage(broker: string, host: string): void {
     const { local, options } = this.#context;
     const key = keyInHost(broker, host);
-    const nowMs = local.now();
-    if (!this.#isReached(broker, host)) {
-      if (!this.#reached.delete(key)) return;
-      const gapFromMs = isOtherProduct(broker) ? nowMs : nowMs + options.holdMs;
-      this.#outages.set(key, { host, gapFromMs, isReported: false });
-      this.nextMs = Math.min(this.nextMs, gapFromMs);
-      return;
-    }
-    if (this.#reached.has(key)) return;
-    this.#reached.add(key);
+    const gapFromMs = isOtherProduct(broker) ? local.now() : local.now() + options.holdMs;
+    this.#reached.delete(key);
+    this.#outages.set(key, { host, gapFromMs, isReported: false });
+    this.nextMs = Math.min(this.nextMs, gapFromMs);
+  }
+
+  /** Reports the second mark if the source has returned too late. */
+  #endOutage(broker: string, host: string): void {
+    const key = keyInHost(broker, host);
     const gapFromMs = this.#outages.get(key)?.gapFromMs ?? this.#assumeGapStart(broker);
+    this.#reached.add(key);
     this.#outages.delete(key);
-    // The source may have noticed the outage earlier than this broker, so a return within the margin counts as a gap
-    // too. The mark lies at least `clockMarginMs` in the past, so that the source's next message gets it.
-    if (nowMs >= gapFromMs - marginShare * options.holdMs)
-      this.#report(host, Math.min((gapFromMs + nowMs) / 2, nowMs - clockMarginMs));
+    if (gapFromMs === null) return;
+
+    const { local, options } = this.#context;
+    const nowMs = local.now();
+    // The source may have noticed the outage earlier than this broker, and so have begun earlier to drop messages.
+    const earliestDropMs = gapFromMs - noticeMarginShare * options.holdMs;
+    if (nowMs < earliestDropMs) return;
+    const middleMs = (gapFromMs + nowMs) / 2;
+    // The mark lies at least `clockMarginMs` in the past, so that the source's next message gets it.
+    this.#report(host, Math.min(middleMs, nowMs - clockMarginMs));
   }
 
   /** Reports the outages in which the source has begun to drop messages. */
@@ -87,16 +101,15 @@ export class SourceOutages {
 
   /**
    * For a source that this master reaches for the first time, returns the time from which it has kept no messages for
-   * this broker. Infinity: it is a new source.
+   * this broker. Null: it is a new source.
    */
-  #assumeGapStart(broker: string): number {
+  #assumeGapStart(broker: string): number | null {
     // The link's subscriptions there have ended with the previous mastership.
     if (isOtherProduct(broker)) return this.#startedMs;
-    const { holdMs } = this.#context.options;
-    // A new master does not know for how long a source has been away. It assumes a gap unless the source returns as
-    // promptly as links do after a fail-over. The source gets one margin for that, 15 s if `holdMs` is a minute. The
-    // factor is 2 because `update` subtracts one margin again.
-    return this.#earlierSenders.has(broker) ? this.#startedMs + 2 * marginShare * holdMs : Infinity;
+    if (!this.#earlierSenders.has(broker)) return null;
+    // A new master does not know for how long a source has been away. It assumes that the earliest drop comes just
+    // after the time in which links return from a fail-over. A gap starts one margin after its earliest drop.
+    return this.#startedMs + (failOverShare + noticeMarginShare) * this.#context.options.holdMs;
   }
 
   /**

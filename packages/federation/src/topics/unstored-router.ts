@@ -38,7 +38,7 @@ export class UnstoredRouter {
     const { destination, timestampMs, path } = message;
     const nowMs = local.now();
     const bytes = sizeOf(message);
-    const routed = { destination, path, arrivedMs: nowMs, bytes };
+    const routed = { destination, path, bytes };
 
     const targetsByLink = new Map<Link<ForwardedMessage>, ForwardingTarget[]>();
     for (const target of message.to) {
