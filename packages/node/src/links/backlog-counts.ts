@@ -68,10 +68,10 @@ export function* countBacklogs(
   const backlogs = countTopicBacklogs(local, links);
   const downLinks = findDownLinks(links);
   if (backlogs.size + downLinks.size === 0) return [];
-  const addQueueMessages = (queue: string, broker: string, messages: number, count: QueueCount): void => {
+  const addQueueMessages = (queue: string, broker: string, messages: number, field: QueueCount): void => {
     const key = forwardQueueIn(hostOf(queue), broker);
     const backlog: Backlog = backlogs.get(key) ?? emptyBacklog(broker, hostOf(queue));
-    backlog[count] = (backlog[count] ?? 0) + messages;
+    backlog[field] = (backlog[field] ?? 0) + messages;
     backlogs.set(key, backlog);
   };
   for (const { queue, broker, messages } of findBound(local, downLinks))
@@ -82,20 +82,25 @@ export function* countBacklogs(
     const backlog = backlogs.get(forwardQueueIn(hostOf(queue), broker));
     return downLinks.has(link) || (backlog !== undefined && backlog.isReplaced !== true);
   };
-  const unheard = links.details.filter(({ name }) => downLinks.has(name) && !links.hasConnected(name));
-  for (const { name, messages, isStream } of status.eachSize()) {
+  const neverConnected = links.details.filter(({ name }) => downLinks.has(name) && !links.hasConnected(name));
+  const lacksConsumers = (queue: string): boolean =>
+    links.remoteDemand(queue).length === 0 && master?.dispatcher.countConsumers(queue).consumers === 0;
+
+  for (const { name: queue, messages, isStream } of status.eachSize()) {
     yield messages === 0 ? 1 : queueCost;
     if (messages === 0) continue;
-    // `lostDemand` lists the brokers that have had consumers of the queue, and `remoteDemand` those that have some now.
-    const formerConsumers = links.lostDemand(name).filter(({ link, broker }) => isAway(name, link, broker));
+    // `lostDemand` lists the brokers that have had consumers of the queue.
+    const formerConsumers = links.lostDemand(queue).filter(({ link, broker }) => isAway(queue, link, broker));
     const [nearest] = formerConsumers.toSorted((one, other) => one.over.length - other.over.length);
-    if ((nearest === undefined && unheard.length === 0) || links.remoteDemand(name).length > 0) continue;
-    if (master?.dispatcher.countConsumers(name).consumers !== 0) continue;
-    if (nearest !== undefined) addQueueMessages(name, nearest.broker, messages, 'queueMessages');
-    else if (isNamedQueue(name) && !isStream && !isDefaultDeadLetterQueue(name))
-      for (const link of unheard)
-        if (links.hostOf(link.name) === hostOf(name))
-          addQueueMessages(name, link.peer ?? link.name, messages, 'unclaimedMessages');
+    if (nearest !== undefined) {
+      if (lacksConsumers(queue)) addQueueMessages(queue, nearest.broker, messages, 'queueMessages');
+      continue;
+    }
+    const isWorkQueue = isNamedQueue(queue) && !isStream && !isDefaultDeadLetterQueue(queue);
+    const isUnclaimed = neverConnected.length > 0 && isWorkQueue && lacksConsumers(queue);
+    if (!isUnclaimed) continue;
+    for (const link of neverConnected.filter(({ name }) => links.hostOf(name) === hostOf(queue)))
+      addQueueMessages(queue, link.peer ?? link.name, messages, 'unclaimedMessages');
   }
   return [...backlogs.values()];
 }

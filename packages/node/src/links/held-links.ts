@@ -1,8 +1,12 @@
-// A broker that was restored under another id is probably a test broker, whose nodes may still have the configuration
-// files of the original. Their links would take real messages, and repeat old ones.
+// *Holds back* the links of a broker that was restored under another id, so that they do not connect. Such a broker is
+// probably a test broker, whose nodes may still have the configuration files of the original. Their links would take
+// real messages, and repeat old ones. Links in the *settings*, which the broker's log stores, are not held back.
 import type { SettingsRevision } from '@lockstep/core';
 
-/** A line of `SettingsRevision.changes`, from such a restore until a change with `withLinks`. */
+/**
+ * Such a restore writes this line into `SettingsRevision.changes`, the description of a revision of the settings. Each
+ * later revision inherits the line, until an operator applies settings with `--with-links`.
+ */
 export const heldLinksNote = 'links of configuration files held back';
 
 export function holdsLinks({ changes }: SettingsRevision): boolean {

@@ -107,32 +107,32 @@ export class LinkService {
     });
   }
 
-  /**
-   * The cases, in order: a resume of a pause in the log, an unknown link, any other pause or resume, and a release.
-   * Only a link that is not `open`, which means up, can be released. The release of a removed link also gives up its
-   * durable subscriptions at another product.
-   */
   async #executeAsMaster(order: LinkCommandRequest): Promise<LinkOutcome> {
     const { type, link } = order;
     const known = this.local.find(({ name }) => name === link);
+    if (type === 'release') return this.#release(link, known);
     // A paused link may have left the list, and would be paused again when it returns.
-    if (type === 'resume' && this.#node.broker.replica.state.links.paused.has(link)) return this.#changePause(order);
-    if (type === 'release' && this.#keeper.leftBy(link).length > 0) {
-      if (!(await this.#keeper.forget(link))) return logIsBusy;
-      if (known === undefined) return { done: true };
-    }
-    if (known === undefined) {
-      const names = this.local.map(({ name }) => name);
-      const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
-      return { done: false, why: 'not-found', reason: `there is no link ${link.slice(0, 200)}; ${hint}` };
-    }
-    if (type !== 'release') return this.#changePause(order);
+    const endsLoggedPause = type === 'resume' && this.#node.broker.replica.state.links.paused.has(link);
+    return known !== undefined || endsLoggedPause ? this.#changePause(order) : this.#notFound(link);
+  }
+
+  /** `known` undefined: the link is not in the list. */
+  async #release(link: string, known: LinkView | undefined): Promise<LinkOutcome> {
+    // A removed link may have left durable subscriptions at another product. Its release gives them up.
+    const hasLeftSubscriptions = this.#keeper.leftBy(link).length > 0;
+    if (hasLeftSubscriptions && !(await this.#keeper.forget(link))) return logIsBusy;
+    if (known === undefined) return hasLeftSubscriptions ? { done: true } : this.#notFound(link);
     if (known.state === 'open') {
       const reason = `link ${link} is up and sends the messages that are bound to it, so there is nothing to release`;
       return { done: false, why: 'refused', reason };
     }
-    if (this.#links.release(link)) return { done: true };
-    return logIsBusy;
+    return this.#links.release(link) ? { done: true } : logIsBusy;
+  }
+
+  #notFound(link: string): LinkOutcome {
+    const names = this.local.map(({ name }) => name);
+    const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
+    return { done: false, why: 'not-found', reason: `there is no link ${link.slice(0, 200)}; ${hint}` };
   }
 
   /** Writes the pause or its end to the log. */

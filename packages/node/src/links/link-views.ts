@@ -12,6 +12,7 @@ import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 /** `release` returns the bound messages of a link that is down to their queues. */
 export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
 
+/** `unknown`: the change was not committed in time, and may still take effect. */
 export type LinkOutcome =
   | LinkDone
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader' | 'unknown'; readonly reason: string };
@@ -36,15 +37,16 @@ export function describeRefusal({ link, broker, destination, addressee, topics =
   reason: string;
   remedy: string;
 } {
-  // `addressee` is the broker for which a topic's messages are meant, and empty for a queue.
-  const isInTransit = addressee !== '' && addressee !== broker;
-  const whose = isInTransit ? ` for broker ${addressee}` : '';
-  const full = isInTransit ? plainName(forwardQueueName(destination, addressee)) : destination;
+  // `addressee` is the broker for which a topic's messages are meant. A queue's messages have none.
+  const hasAddressee = addressee !== '';
+  const isInTransit = hasAddressee && addressee !== broker;
+  const forAddressee = isInTransit ? ` for broker ${addressee}` : '';
+  const fullQueue = isInTransit ? plainName(forwardQueueName(destination, addressee)) : destination;
   const named = topics.slice(0, namedTopicsMax).join(', ');
   const more = topics.length > namedTopicsMax ? ` and ${topics.length - namedTopicsMax} more` : '';
   return {
-    reason: `broker ${broker} refuses messages of ${named}${more}${whose}, which link ${link} sends: they stay here`,
-    remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${full}\`. The link tries again by itself`,
+    reason: `broker ${broker} refuses messages of ${named}${more}${forAddressee}, which link ${link} sends: they stay here`,
+    remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${fullQueue}\`. The link tries again by itself`,
   };
 }
 
@@ -77,6 +79,7 @@ export function describeReplaced(backlog: RemoteBacklog): { reason: string; reme
   };
 }
 
+/** `outdated`: more messages wait than the operator has confirmed, so none was deleted. */
 export type DiscardOutcome =
   | { readonly done: true; readonly messages: number }
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'outdated' | 'no-leader'; readonly reason: string };
