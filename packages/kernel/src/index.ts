@@ -59,3 +59,4 @@ export * from './text.ts';
 export * from './turn-budget.ts';
 export * from './turn-list.ts';
 export * from './varint.ts';
+export * from './wake-timer.ts';

@@ -7,6 +7,7 @@ export { SimDevice } from './disk/sim-device.ts';
 export type { DiskFault, DiskOperation, SimFile } from './disk/sim-device.ts';
 export { SimDisk } from './disk/sim-disk.ts';
 export type { DiskScheduler } from './disk/sim-disk.ts';
+export { FakeConnection } from './network/fake-connection.ts';
 export type { SimLink } from './network/sim-link.ts';
 export { SimNetwork, SimWires } from './network/sim-network.ts';
 export { EventQueue } from './event-queue.ts';

@@ -2,10 +2,9 @@ import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { Bridge, BridgeAction, DurableSubscription, LinkMessage, RemoteEvent } from '@lockstep/federation';
-import { allConsumerAdvisories } from '@lockstep/kernel';
+import { allConsumerAdvisories, WakeTimer } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { WakeTimer } from '../runner/wake-timer.ts';
 import { ActiveMqReplies } from './activemq-replies.ts';
 import type { ActiveMqRepliesPorts } from './activemq-replies.ts';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';

@@ -17,10 +17,9 @@ import type {
   RemoteBacklog,
   RemoteCapacity,
 } from '@lockstep/federation';
-import { assert, defaultHost, inHost } from '@lockstep/kernel';
+import { assert, defaultHost, inHost, WakeTimer } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
 
-import { WakeTimer } from '../runner/wake-timer.ts';
 import { HostTransport } from './host-transport.ts';
 import { IncomingNames } from './incoming-names.ts';
 import type { IncomingNamesPorts } from './incoming-names.ts';

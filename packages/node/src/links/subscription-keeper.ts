@@ -1,10 +1,9 @@
 import type { KeptSubscription } from '@lockstep/core';
 import { durableNamePrefix } from '@lockstep/federation';
 import type { DurableSubscription } from '@lockstep/federation';
-import { drawDigits, sleep } from '@lockstep/kernel';
+import { drawDigits, sleep, WakeTimer } from '@lockstep/kernel';
 import type { Clock, Logger, Random } from '@lockstep/kernel';
 
-import { WakeTimer } from '../runner/wake-timer.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 

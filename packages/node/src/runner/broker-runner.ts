@@ -10,7 +10,7 @@ import type {
   Request,
   SessionEndpoint,
 } from '@lockstep/core';
-import { TurnList } from '@lockstep/kernel';
+import { TurnList, WakeTimer } from '@lockstep/kernel';
 import type { InputScheduler, LogPosition, NodeId, SessionId, TurnTask } from '@lockstep/kernel';
 import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead } from '@lockstep/raft-log';
 
@@ -23,7 +23,6 @@ import type { MemoryOptions } from '../memory/memory-pressure.ts';
 import type { OutputPoolOptions } from '../memory/output-pool.ts';
 import { StallDetector } from './stall-detector.ts';
 import { noDestination, PausedReaders } from './paused-readers.ts';
-import { WakeTimer } from './wake-timer.ts';
 import type { RunnerOptions } from './runner-options.ts';
 import { Traffic } from '../watch/traffic.ts';
 

@@ -5,13 +5,12 @@ import type { ForwardedMessage } from '@lockstep/core';
 import type { LinkMessage } from '@lockstep/federation';
 import { TurnQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
-import { SimRandom } from '@lockstep/testkit';
+import { FakeConnection, SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
 import { LinkConnector } from '../../src/links/link-connector.ts';
 import type { LinkSettings } from '../../src/links/link-settings.ts';
 import type { LinkTransport } from '../../src/links/link-transport.ts';
-import { FakeConnection } from './fake-connection.ts';
 
 const nowMs = 1_790_000_000_000;
 const series = { broker: 'paris', link: 'far', incarnation: 1, opened: 1 };

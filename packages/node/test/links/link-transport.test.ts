@@ -1,10 +1,10 @@
 /** How the connections of many links share the turns of the event loop. */
 import { TurnQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
+import { FakeConnection } from '@lockstep/testkit';
 import t from 'tap';
 
 import { demandStepsPerTurn, heartBeatMs, openLinkConnection } from '../../src/links/link-transport.ts';
-import { FakeConnection } from './fake-connection.ts';
 
 function announcement(routes: number): string {
   const brokers = [{ broker: 'a', ways: [], unset: Array.from({ length: routes }, (_, i) => `/topic/user.${i}`) }];

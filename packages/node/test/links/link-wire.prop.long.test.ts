@@ -2,10 +2,8 @@ import { noAttributes } from '@lockstep/core';
 import type { ForwardedMessage, SeriesId } from '@lockstep/core';
 import { LinkConnection } from '@lockstep/federation';
 import type { LinkMessage } from '@lockstep/federation';
-import { fc } from '@lockstep/testkit';
+import { FakeConnection, fc } from '@lockstep/testkit';
 import t from 'tap';
-
-import { FakeConnection } from './fake-connection.ts';
 
 type Message = LinkMessage<ForwardedMessage>;
 

@@ -2,13 +2,13 @@ import type { AdvisoryEvent, ForwardedMessage } from '@lockstep/core';
 import type { ConnectionPort, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
 import { TurnQueue } from '@lockstep/kernel';
 import type { Clock, Connection, LogFields } from '@lockstep/kernel';
+import { FakeConnection } from '@lockstep/testkit';
 import t from 'tap';
 
 import { wrapLockstepConnection } from '../../src/links/link-connector.ts';
 import type { LinkSettings } from '../../src/links/link-settings.ts';
 import { NodeLinks } from '../../src/links/node-links.ts';
 import type { BrokerLinks } from '../../src/links/node-links.ts';
-import { FakeConnection } from './fake-connection.ts';
 
 const hello = { type: 'hello', broker: 'lyon', incarnation: 3, link: 'hub', sends: true, takes: false } as const;
 

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@lockstep/kernel';
+import type { Clock, Timer } from './clock.ts';
 
 /** Maximum for one timer. Node.js timers accept at most 2^31 - 1 ms. */
 const timerMsMax = 3_600_000;
