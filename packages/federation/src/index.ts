@@ -40,5 +40,5 @@ export type {
   RemoteSubscription,
 } from './bridge/bridge-types.ts';
 export { Bridge } from './bridge/bridge.ts';
-export { durableNamePrefix } from './bridge/durable-topics.ts';
-export { bridgeWindowBytes } from './bridge/sent-messages.ts';
+export { durableNamePrefix } from './bridge/fetch/durable-topics.ts';
+export { bridgeWindowBytes } from './bridge/send/sent-messages.ts';

@@ -1,13 +1,13 @@
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
 import type { BridgeAction, BridgedMessage, BridgeObstacle, BridgeOptions, RemoteEvent } from './bridge-types.ts';
-import { durableNamePrefix } from './durable-topics.ts';
+import { durableNamePrefix } from './fetch/durable-topics.ts';
 import { LocalDemandView } from './local-demand-view.ts';
 import { RemoteConsumers } from './remote-consumers.ts';
 import { bridgeIncarnation, RemoteDemandView } from './remote-demand-view.ts';
-import { RemoteFetches } from './remote-fetches.ts';
-import { RemoteSends } from './remote-sends.ts';
-import { SentMessages } from './sent-messages.ts';
+import { RemoteFetches } from './fetch/remote-fetches.ts';
+import { RemoteSends } from './send/remote-sends.ts';
+import { SentMessages } from './send/sent-messages.ts';
 
 /**
  * Demand for all messages of a destination (`selectors`), in any number (`credit`). `durable` would mean that it

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { DurableTopics } from '../../src/bridge/durable-topics.ts';
+import { DurableTopics } from '../../src/bridge/fetch/durable-topics.ts';
 
 const kept = { name: 'kept', topic: '/topic/a' };
 const always = (): boolean => true;

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { SentMessages } from '../../src/bridge/sent-messages.ts';
+import { SentMessages } from '../../src/bridge/send/sent-messages.ts';
 import type { BridgeAction } from '../../src/index.ts';
 
 t.test('numbers that the link skips, because they were settled meanwhile, hold up no reply', async (t) => {

@@ -1,6 +1,6 @@
 import type { RecentMap } from '@lockstep/kernel';
 
-import type { BridgeAction, BridgedMessage, ConnectionFault, RemoteDelivery } from './bridge-types.ts';
+import type { BridgeAction, BridgedMessage, ConnectionFault, RemoteDelivery } from '../bridge-types.ts';
 
 /** A request without an answer counts as failed after this time. */
 const timeoutMs = 30_000;

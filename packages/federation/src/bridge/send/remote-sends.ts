@@ -1,8 +1,8 @@
 import type { RecentMap } from '@lockstep/kernel';
 import { assert, isNamedQueue } from '@lockstep/kernel';
 
-import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from './bridge-types.ts';
-import { messageSize } from './fetched-messages.ts';
+import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from '../bridge-types.ts';
+import { messageSize } from '../fetch/fetched-messages.ts';
 import { SendFailures } from './send-failures.ts';
 import type { SentMessages } from './sent-messages.ts';
 

@@ -1,9 +1,9 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { RecentMap, toActiveMqName } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
-import { recentIdsMax } from './bridge-memory.ts';
-import type { BridgeMemory } from './bridge-memory.ts';
+import { isTopicDemand } from '../../demand/network-demand.ts';
+import { recentIdsMax } from '../bridge-memory.ts';
+import type { BridgeMemory } from '../bridge-memory.ts';
 import type {
   BridgeAction,
   BridgedMessage,
@@ -12,7 +12,7 @@ import type {
   LocalStore,
   RemoteDelivery,
   RemoteSubscription,
-} from './bridge-types.ts';
+} from '../bridge-types.ts';
 import { FailedSubscriptions } from './failed-subscriptions.ts';
 import { messageSize } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';

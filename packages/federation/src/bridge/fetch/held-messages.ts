@@ -1,7 +1,7 @@
 import { assert, escapeControls } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
-import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-types.ts';
+import { isTopicDemand } from '../../demand/network-demand.ts';
+import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from '../bridge-types.ts';
 import { messageSize } from './fetched-messages.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { RefusedNumber, SeriesId } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { BridgeAction } from './bridge-types.ts';
+import type { BridgeAction } from '../bridge-types.ts';
 
 /**
  * The link may always have this many bytes in flight to a bridge. That is more than a link to another Lockstep broker

@@ -1,7 +1,7 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
-import type { BridgedMessage, BridgeObstacle, DurableSubscription, RemoteDelivery } from './bridge-types.ts';
-import { removeCovered } from './local-demand-view.ts';
+import type { BridgedMessage, BridgeObstacle, DurableSubscription, RemoteDelivery } from '../bridge-types.ts';
+import { removeCovered } from '../local-demand-view.ts';
 import { coversName } from './remote-subscriptions.ts';
 
 /** Each durable subscription needs a connection, and ActiveMQ accepts 1,000 by default. */

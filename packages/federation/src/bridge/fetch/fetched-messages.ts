@@ -2,8 +2,8 @@ import { compareSeries } from '@lockstep/core';
 import type { TransferRefusal, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { BridgeAction, RemoteDelivery } from './bridge-types.ts';
-import { bridgeIncarnation } from './remote-demand-view.ts';
+import type { BridgeAction, RemoteDelivery } from '../bridge-types.ts';
+import { bridgeIncarnation } from '../remote-demand-view.ts';
 
 /** The result of a transfer. `refusal` null: the message is stored. */
 export interface TransferOutcome<M> {

@@ -1,10 +1,10 @@
 import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
 import { destinationName, homeBrokerOf, isTemporary, RecentMap } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
-import { LinkCredit } from '../protocol/link-credit.ts';
-import type { LinkMessage } from '../protocol/messages.ts';
-import { recentIdsMax } from './bridge-memory.ts';
+import { isTopicDemand } from '../../demand/network-demand.ts';
+import { LinkCredit } from '../../protocol/link-credit.ts';
+import type { LinkMessage } from '../../protocol/messages.ts';
+import { recentIdsMax } from '../bridge-memory.ts';
 import type {
   BridgeAction,
   BridgedMessage,
@@ -13,14 +13,14 @@ import type {
   ConnectionFault,
   RemoteDelivery,
   RemoteEvent,
-} from './bridge-types.ts';
+} from '../bridge-types.ts';
 import { DurableTopics } from './durable-topics.ts';
 import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
-import { removeCovered } from './local-demand-view.ts';
-import type { LocalDemandView } from './local-demand-view.ts';
+import { removeCovered } from '../local-demand-view.ts';
+import type { LocalDemandView } from '../local-demand-view.ts';
 import { QueueBrowser } from './queue-browser.ts';
-import { TopicNumbers } from './remote-demand-view.ts';
+import { TopicNumbers } from '../remote-demand-view.ts';
 import { RemoteSubscriptions } from './remote-subscriptions.ts';
 import type { WantedSubscription } from './remote-subscriptions.ts';
 

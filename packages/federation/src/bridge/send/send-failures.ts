@@ -1,4 +1,4 @@
-import type { BridgeObstacle } from './bridge-types.ts';
+import type { BridgeObstacle } from '../bridge-types.ts';
 
 /** The first pause after a failure. It doubles with each further one. */
 const pauseMs = 1000;

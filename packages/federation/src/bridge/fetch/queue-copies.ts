@@ -1,7 +1,7 @@
 import { RecentMap } from '@lockstep/kernel';
 
-import { recentIdsMax } from './bridge-memory.ts';
-import type { BridgedMessage, RemoteDelivery } from './bridge-types.ts';
+import { recentIdsMax } from '../bridge-memory.ts';
+import type { BridgedMessage, RemoteDelivery } from '../bridge-types.ts';
 
 type Delivery = RemoteDelivery<BridgedMessage>;
 
