@@ -19,8 +19,7 @@ import {
   topicWithParents,
   withDefaultKind,
 } from '@lockstep/kernel';
-import type { ExchangeEntry } from '@lockstep/kernel';
-import type { LinkedExchange } from '@lockstep/node';
+import type { ExchangeEntry, LinkedExchange } from '@lockstep/kernel';
 
 import { quoteValue } from './config-error.ts';
 import type { Finding } from './config-error.ts';

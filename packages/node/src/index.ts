@@ -59,7 +59,7 @@ export { networkTtlOf } from './links/link-options.ts';
 export { brokerArguments, describeBroker, describeReplaced } from './links/link-views.ts';
 export type { DiscardOutcome, HandOverOutcome, LinkOutcome } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';
-export type { LinkedExchange, LinkPeer, LinkSettings } from './links/link-settings.ts';
+export type { LinkPeer, LinkSettings } from './links/link-settings.ts';
 export {
   descriptorShares,
   entryBytesMax,

@@ -23,6 +23,15 @@ export interface Exchange {
   readonly topic: string;
 }
 
+/** An entry of a link's `include` that names an exchange of the other broker. */
+export interface LinkedExchange {
+  /** As the other broker knows it: `/exchange/NAME/KEY`. */
+  readonly address: string;
+  readonly exchange: Exchange;
+  /** Its topics here: a name or a pattern. */
+  readonly pattern: string;
+}
+
 /** The exchanges that every RabbitMQ has. */
 export const builtInExchanges: ReadonlyMap<string, ExchangeType> = new Map([
   ['amq.topic', 'topic'],

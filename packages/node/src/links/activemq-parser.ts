@@ -1,6 +1,6 @@
 import { createNodeParser } from '@lockstep/client/connection';
 import type { FrameSource } from '@lockstep/client/connection';
-import { StompError } from '@lockstep/stomp-server/codec';
+import { indexOfText, joinKept, lastIndexOfText, StompError } from '@lockstep/stomp-server/codec';
 import type { Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 const lineFeed = 0x0a;
@@ -31,7 +31,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
    */
   #parser = createNodeParser();
   /** The latest chunks, kept for parsing again. They include all bytes that `#parser` has not returned as frames. */
-  #chunks: Buffer[] = [];
+  #chunks: Uint8Array[] = [];
   /** The last bytes, one fewer than the mark has, as Latin-1. They may begin a mark, or show the end of a frame. */
   #tail = '';
   /** The length of the stream so far, including the headers that `#dropLength` has removed. */
@@ -52,18 +52,17 @@ export class ActiveMqParser implements FrameSource<Frame> {
     return this.#parser.isMidFrame;
   }
 
-  feed(chunk: Uint8Array): void {
-    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+  feed(bytes: Uint8Array): void {
     const mark = this.#mark;
     const offset = this.#receivedBytes;
     // Only the last two marks matter. They are among the last two of this chunk, and one that begins in `#tail`.
-    const split = (this.#tail + bytes.toString('latin1', 0, mark.length - 1)).indexOf(mark);
-    const last = bytes.lastIndexOf(mark);
-    const previous = last > 0 ? bytes.lastIndexOf(mark, last - 1) : -1;
+    const split = (this.#tail + latin1(bytes.subarray(0, mark.length - 1))).indexOf(mark);
+    const last = lastIndexOfText(bytes, mark, bytes.length);
+    const previous = last > 0 ? lastIndexOfText(bytes, mark, last - 1) : -1;
     if (split !== -1) this.#marks.push(offset - this.#tail.length + split);
     for (const at of [previous, last]) if (at !== -1) this.#marks.push(offset + at);
     this.#marks = this.#marks.slice(-2);
-    this.#tail = (this.#tail + bytes.subarray(-mark.length).toString('latin1')).slice(1 - mark.length);
+    this.#tail = (this.#tail + latin1(bytes.subarray(-mark.length))).slice(1 - mark.length);
     this.#receivedBytes += bytes.length;
     this.#chunks.push(bytes);
     this.#parser.feed(bytes);
@@ -97,9 +96,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
   #reachesIntoNext(frame: Frame | null): boolean {
     // Both of the last two marks lie in the incomplete frame if the earlier one does.
     if (frame === null) return this.#marks[0]! >= this.#receivedBytes - this.#parser.bufferedBytes;
-    if (!frame.hasContentLength) return false;
-    const { body } = frame;
-    return Buffer.from(body.buffer, body.byteOffset, body.length).includes(this.#mark);
+    return frame.hasContentLength && indexOfText(frame.body, this.#mark, 0) !== -1;
   }
 
   /** No frame is complete. Drops the chunks that are parsed, and requests a frame if the input may have stalled. */
@@ -118,15 +115,15 @@ export class ActiveMqParser implements FrameSource<Frame> {
    * MESSAGE, or lacks that header.
    */
   #dropLength(unreadBytes: number): boolean {
-    const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
+    const all = this.#chunks.length === 1 ? this.#chunks[0]! : joinKept(this.#chunks);
     const bytes = all.subarray(all.length - unreadBytes);
     // Skips the heart-beats before the frame.
     const start = bytes.findIndex((byte) => byte > lineFeed);
-    if (bytes.toString('latin1', start, start + 'MESSAGE'.length) !== 'MESSAGE') return false;
-    const line = bytes.indexOf(lengthLine, start);
+    if (latin1(bytes.subarray(start, start + 'MESSAGE'.length)) !== 'MESSAGE') return false;
+    const line = indexOfText(bytes, lengthLine, start);
     // A match after the empty line belongs to the body.
-    if (line === -1 || line > bytes.indexOf('\n\n', start)) return false;
-    const rest = Buffer.concat([bytes.subarray(0, line), bytes.subarray(bytes.indexOf('\n', line + 1))]);
+    if (line === -1 || line > indexOfText(bytes, '\n\n', start)) return false;
+    const rest = joinKept([bytes.subarray(0, line), bytes.subarray(bytes.indexOf(lineFeed, line + 1))]);
     this.#chunks = [rest];
     this.#parser = createNodeParser();
     this.#parser.feed(rest);
@@ -136,4 +133,9 @@ export class ActiveMqParser implements FrameSource<Frame> {
 
 function isAboutLength(error: unknown): boolean {
   return error instanceof StompError && (error.code === 'missing-nul' || error.header === 'content-length');
+}
+
+/** Decodes a few bytes as one character each, so that offsets in the text are those in the bytes. */
+function latin1(bytes: Uint8Array): string {
+  return String.fromCharCode(...bytes);
 }

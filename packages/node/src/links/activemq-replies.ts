@@ -12,7 +12,8 @@ import {
   unescapeNamePart,
 } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
-import { isLockstepTemporary } from '@lockstep/stomp-server';
+
+import type { RelayCodec } from './relay-codec.ts';
 
 type Event = RemoteEvent<ForwardedMessage>;
 
@@ -37,6 +38,7 @@ export interface ActiveMqRepliesPorts {
   /** The bridge's id as a broker. */
   readonly peer: string;
   readonly clock: Clock;
+  readonly codec: Pick<RelayCodec, 'isLockstepTemporary'>;
   /** Whether the link brings messages here. If not, it creates no addresses. */
   readonly receives: boolean;
   /** Whether ActiveMQ can send map and object messages as JSON. */
@@ -107,8 +109,9 @@ export class ActiveMqReplies {
    * when that has succeeded or failed. A JMS client refuses to reply to a destination of which it has not heard.
    */
   prepare(replyTo: string, onReady: () => void): boolean {
-    const isOurs = isLockstepTemporary(replyTo) || !['', this.#ports.peer].includes(homeBrokerOf(replyTo));
-    if (!isOurs || !this.#ports.receives) return true;
+    const { codec, peer, receives } = this.#ports;
+    const isOurs = codec.isLockstepTemporary(replyTo) || !['', peer].includes(homeBrokerOf(replyTo));
+    if (!isOurs || !receives) return true;
     const known = this.#find(replyTo);
     if (known === undefined && this.#ports.clock.monotonicMs() < this.#pausedUntilMs) return true;
     const { waiting } = known ?? this.#create(replyTo);

@@ -7,7 +7,6 @@ import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { ActiveMqReplies } from './activemq-replies.ts';
 import type { ActiveMqRepliesPorts } from './activemq-replies.ts';
-import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 import { disconnect, RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
 
@@ -24,6 +23,16 @@ export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'repl
   readonly keepTopics: (topics: readonly string[]) => void;
 }
 
+/** The reports to the link. They have the form of those from a connection to a Lockstep broker. */
+export interface BridgeEvents {
+  message(from: BridgeConnection, message: LinkMessage<ForwardedMessage>): void;
+  /**
+   * The last call. It does not follow `close`. `refused` would name a message that has ended the connection, which no
+   * message can do here.
+   */
+  lost(from: BridgeConnection, reason: string, refused: null): void;
+}
+
 /**
  * The connections of a link to a broker that speaks only STOMP. A `Bridge` translates between the link's protocol and
  * plain STOMP, and does no I/O. This class gives it the link's messages and the connections' events, and performs the
@@ -38,18 +47,14 @@ export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'repl
  * The *link* is the part of this broker that decides what the other broker gets. It calls `send`, `flush` and `close`.
  * A *turn* is one turn of the event loop.
  */
-export class BridgeConnection implements LinkTransport {
+export class BridgeConnection {
   /** The connection with which the link came up. It has already logged in. */
   readonly #first: ClientConnection;
   /** The connections for messages, by the number that the bridge has given them. */
   readonly #others = new Map<number, RemoteConnection>();
   readonly #bridge: Bridge<ForwardedMessage>;
   readonly #ports: RemoteConnectionPorts & Pick<BridgeConnectionPorts, 'keepTopics'>;
-  /**
-   * Reports to the link. `lost` is the last call, and does not follow `close`. Its last argument would name a message
-   * that has ended the connection, so it is always null here.
-   */
-  readonly #events: LinkTransportEvents;
+  readonly #events: BridgeEvents;
   /** Causes a turn when the bridge has work that no event triggers, such as the end of a pause. */
   readonly #timer: WakeTimer;
   /** Messages for the link. They are delivered at the end of the turn, not within the link's own calls. */
@@ -65,7 +70,7 @@ export class BridgeConnection implements LinkTransport {
     first: ClientConnection,
     bridge: Bridge<ForwardedMessage>,
     ports: BridgeConnectionPorts,
-    events: LinkTransportEvents,
+    events: BridgeEvents,
   ) {
     this.#first = first;
     this.#bridge = bridge;
@@ -74,6 +79,7 @@ export class BridgeConnection implements LinkTransport {
       new ActiveMqReplies({
         ...ports.replies,
         clock: ports.clock,
+        codec: ports.codec,
         // The bridge does not know these connections, so they need no number.
         connect: (report) => new RemoteConnection(0, this.#ports, report),
         report: (event) => this.#handleEvent(event),

@@ -1,12 +1,11 @@
 import { parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
-import type { ClientConnection } from '@lockstep/client/connection';
+import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 import type { KeptSubscription } from '@lockstep/core';
 import { formatAddress, toRabbitAddress } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
-import type { LinkConnectorPorts } from './link-connector.ts';
-import { productOf } from './link-options.ts';
-import type { LinkSettings } from './link-settings.ts';
+import { productOf } from './bridge-settings.ts';
+import type { BridgeSettings } from './bridge-settings.ts';
 import { disconnect, remoteDurableHeaders } from './remote-connection.ts';
 import type { Deletion } from './subscription-keeper.ts';
 
@@ -14,15 +13,21 @@ const timeoutMs = 30_000;
 /** The subscription is gone already (ActiveMQ), or the link's user may not have one (RabbitMQ). */
 const nothingToDelete = /No durable subscription exists|access_refused/i;
 
+interface DeletionPorts<Link> {
+  readonly clock: Clock;
+  /** Connects to one address of the link, and logs in. */
+  readonly dial: (link: Link, address: BrokerAddress, clientId: string) => Promise<ClientConnection>;
+}
+
 /**
  * Deletes a link's durable subscription at another product. It can be at every address of the link's URI, so each is
  * tried, except those in `before`.
  */
-export async function deleteSubscription(
-  link: LinkSettings,
+export async function deleteSubscription<Link extends BridgeSettings>(
+  link: Link,
   subscription: KeptSubscription,
   before: Deletion['goneAt'],
-  { dial, clock }: Pick<LinkConnectorPorts, 'dial' | 'clock'>,
+  { dial, clock }: DeletionPorts<Link>,
 ): Promise<Deletion> {
   const goneAt = [...before];
   let refusal: string | null = null;
@@ -45,7 +50,7 @@ export async function deleteSubscription(
 
 function unsubscribe(
   client: ClientConnection,
-  link: LinkSettings,
+  link: BridgeSettings,
   { name, topic }: KeptSubscription,
   clock: Clock,
 ): Promise<string | null> {

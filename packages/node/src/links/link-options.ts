@@ -19,13 +19,12 @@
  * broker's demand for one destination.
  */
 import { LinkFilter } from '@lockstep/core';
-import type { LinkFilterOptions } from '@lockstep/core';
 import { bridgeWindowBytes } from '@lockstep/federation';
-import type { BridgeOptions, BrokerLink, BrokerLinksOptions, LinkHello } from '@lockstep/federation';
-import { allTopics, inHost, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
+import type { BrokerLink, BrokerLinksOptions, LinkHello } from '@lockstep/federation';
+import { allTopics, inHost, plainName } from '@lockstep/kernel';
 
 import type { LinkSettings } from './link-settings.ts';
-import { replyQueuesOf } from './rabbit-queues.ts';
+import { bridgeFilterOf } from './bridge-settings.ts';
 
 /**
  * Options that the configuration does not offer. A pause begins at `ms`, and doubles up to `msMax`. `refusalPause`
@@ -90,70 +89,12 @@ export function outgoingLinkOptions(
 
 /**
  * The filter for the messages that this broker sends over a configured link. It excludes the drained queues, so that
- * their messages do not go back. The two other uses of `filterOf` need not: the bridge's filter concerns the messages
- * that come here, and a hello goes to a Lockstep broker, for which the configuration allows no `drains`.
+ * their messages do not go back. The link's other filters need not: that of the bridge concerns the messages
+ * that come here, and that of a hello goes to a Lockstep broker, for which the configuration allows no `drains`.
  */
 export function linkFilterOf(link: LinkSettings): LinkFilter {
-  const { include, exclude } = filterOf(link);
+  const { include, exclude } = link.peer === 'lockstep' ? link : bridgeFilterOf(link);
   return new LinkFilter({ include, exclude: [...exclude, ...link.drains] }, link.localHost);
-}
-
-/**
- * The destinations that may use the link. With `peer: stomp`, it includes the static queues too, and the queues here
- * that stand for a RabbitMQ's reply queues (`replyQueuesOf`). So its `include` is never empty, and admits only what is
- * named.
- */
-function filterOf({ name, peer, include, exclude, statics }: LinkSettings): LinkFilterOptions {
-  return { include: peer === 'stomp' ? [...include, ...statics, replyQueuesOf(name)] : include, exclude };
-}
-
-/**
- * The part of the bridge's options that follows from the configuration and from the remote broker's CONNECTED frame.
- * The bridge announces its `listed` destinations to the link as demand of the remote broker. These are the static
- * queues, and also all of `include` if that broker does not report its consumers. `fetches`: the bridge subscribes
- * there for the demand here. `prefetch`: the most unacknowledged messages of a subscription. `replies`: the pattern of
- * the destinations here that stand for reply queues there.
- */
-export function bridgeOptions(
-  link: LinkSettings,
-  remote: ConnectedHeaders,
-): Omit<BridgeOptions<unknown>, 'broker' | 'memory' | 'store' | 'openedMs' | 'sizeOf' | 'recorded'> {
-  const { name, peer, duplex, include, statics, drains } = link;
-  const reportsConsumers = peer === 'activemq';
-  const product = productOf(link, remote);
-  return {
-    // The id of a Lockstep broker has no colon, so this id is unique in the network.
-    peer: `${peer}:${name}`,
-    link: name,
-    product,
-    reportsConsumers,
-    fetches: duplex,
-    drains,
-    filter: new LinkFilter(filterOf(link)),
-    prefetch: link.inFlightMax,
-    listed: reportsConsumers ? statics : [...new Set([...include, ...statics])],
-    exchanges: (link.exchanges ?? []).map(({ pattern }) => pattern),
-    replies: { rabbitmq: replyQueuesOf(name), activemq: temporaryDestinationDemand, other: null }[product],
-  };
-}
-
-/** Two headers of the remote broker's CONNECTED frame. A missing header is empty. */
-interface ConnectedHeaders {
-  readonly session: string;
-  readonly server: string;
-}
-
-/**
- * Recognizes the product by the header `server`. A RabbitMQ with `stomp.hide_server_info` sends none, and only the form
- * of its session ids shows what it is. With `peer: activemq`, any other server counts as an ActiveMQ, except Artemis,
- * which is a different product.
- */
-export function productOf(
-  { peer }: LinkSettings,
-  { server, session }: ConnectedHeaders,
-): BridgeOptions<unknown>['product'] {
-  if (server.includes('RabbitMQ') || (server === '' && /^session-[\w-]{22}$/.test(session))) return 'rabbitmq';
-  return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }
 
 /**
@@ -165,7 +106,7 @@ export function withRestrictions(hello: LinkHello, link: LinkSettings | undefine
   const { include, exclude, bytesPerSecondMax, messageBytesMax } = link;
   return {
     ...hello,
-    ...(include.length + exclude.length > 0 && { filter: filterOf(link) }),
+    ...(include.length + exclude.length > 0 && { filter: { include, exclude } }),
     ...(bytesPerSecondMax !== Infinity && { bytesPerSecondMax }),
     ...(messageBytesMax !== Infinity && { messageBytesMax }),
   };

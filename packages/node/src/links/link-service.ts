@@ -3,7 +3,7 @@ import { isIncomingLink } from '@lockstep/federation';
 import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
-import type { LinkConnector } from './link-connector.ts';
+import type { Bridges } from './bridges.ts';
 import type { LinkedNode } from './link-listener.ts';
 import { describeObstacle } from './link-obstacle.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
@@ -27,14 +27,14 @@ const logIsBusy: LinkOutcome = { done: false, why: 'refused', reason: 'the log a
 export class LinkService {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
-  readonly #connector: LinkConnector;
-  readonly #keeper: SubscriptionKeeper;
+  readonly #bridges: Bridges;
+  readonly #keeper: SubscriptionKeeper<LinkSettings>;
 
-  constructor(node: LinkedNode, links: NodeLinks, connector: LinkConnector, keeper: SubscriptionKeeper) {
+  constructor(node: LinkedNode, links: NodeLinks, bridges: Bridges, keeper: SubscriptionKeeper<LinkSettings>) {
     this.#keeper = keeper;
     this.#node = node;
     this.#links = links;
-    this.#connector = connector;
+    this.#bridges = bridges;
     node.requests.listLinks.serve(() => this.#withFurtherLinks());
     node.requests.commandLink.serve((order) => this.#executeAsMaster(order));
   }
@@ -60,7 +60,7 @@ export class LinkService {
           });
         return {
           ...({ ...details, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
-          ...(drains.length === 0 ? {} : { drained: this.#connector.drainProgress(settings) }),
+          ...(drains.length === 0 ? {} : { drained: this.#bridges.drainProgress(settings) }),
           ...(obstacles.length === 0 ? {} : { obstacles }),
         };
       }

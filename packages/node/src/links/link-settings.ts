@@ -1,17 +1,8 @@
-import type { Exchange } from '@lockstep/kernel';
+import type { LinkedExchange } from '@lockstep/kernel';
 
 /** The kinds of the other broker. `stomp` is RabbitMQ or any other STOMP broker. */
 export const linkPeers = ['lockstep', 'activemq', 'stomp'] as const;
 export type LinkPeer = (typeof linkPeers)[number];
-
-/** An entry of a link's `include` that names an exchange of the other broker. */
-export interface LinkedExchange {
-  /** As the other broker knows it: `/exchange/NAME/KEY`. */
-  readonly address: string;
-  readonly exchange: Exchange;
-  /** Its topics here: a name or a pattern. */
-  readonly pattern: string;
-}
 
 /** A link to another logical broker, as the configuration has it. */
 export interface LinkSettings {

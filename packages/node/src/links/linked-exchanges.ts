@@ -1,7 +1,6 @@
 import { DestinationPattern } from '@lockstep/core';
 import { addressOfTopic, routingKeyOf, topicOfKey } from '@lockstep/kernel';
-
-import type { LinkedExchange } from './link-settings.ts';
+import type { LinkedExchange } from '@lockstep/kernel';
 
 /**
  * Translates between the topics of this broker and the exchanges of a RabbitMQ that a link includes. An entry such as

@@ -1,18 +1,29 @@
+import { crc32 } from 'node:zlib';
+
 import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
+import {
+  fetchedDuplicateKey,
+  isLockstepTemporary,
+  readRelayedMessage,
+  replyToOf,
+  sendRelayedMessage,
+} from '@lockstep/stomp-server';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
+import { Bridges } from './bridges.ts';
 import { deleteSubscription } from './delete-subscription.ts';
 import { explainHeldLink } from './held-links.ts';
-import { dialLink, LinkConnector } from './link-connector.ts';
+import { connectLink, dialLink } from './link-connector.ts';
 import type { LinkConnectorPorts } from './link-connector.ts';
 import { LinkListener } from './link-listener.ts';
 import type { LinkedNode } from './link-listener.ts';
 import { LinkService } from './link-service.ts';
+import type { LinkSettings } from './link-settings.ts';
 import { demandStepsPerTurn } from './link-transport.ts';
 import { NodeLinks } from './node-links.ts';
 import { RenewalPacer } from './renewal-pacer.ts';
@@ -35,7 +46,7 @@ export interface NodeLinking {
  *
  * That object is the `LocalBroker`: the links' access to this broker during one *mastership*, the period in which this
  * node is the master. `broker.replica` is the state that the log has committed, which every node has. `MasterLinks`
- * decides what the links send, `NodeLinks` has their connections, and `LinkConnector` opens the outgoing ones.
+ * decides what the links send, `NodeLinks` has their connections, and `connectLink` opens the outgoing ones.
  */
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
@@ -47,14 +58,12 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const dial = createDial(node);
   const now = (): number => broker.master?.links?.now() ?? clock.wallMs();
   const keeper = createKeeper(node, dial);
-  const connector = new LinkConnector({
-    demandTurns,
-    demandBytesMax,
+  const bridges = new Bridges({
     broker: options.broker,
     clock,
     // For the random *marks* in the ids of subscriptions, by which the frames of an ActiveMQ are told apart.
     random: options.random.fork('link marks'),
-    dial,
+    codec: { readRelayedMessage, sendRelayedMessage, replyToOf, isLockstepTemporary, fetchedDuplicateKey, crc32 },
     keeper,
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now,
@@ -100,8 +109,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
         if (destination !== '') return hostOf(destination);
       return null;
     },
-    dial: (link) => connector.connect(link),
-    bridges: connector,
+    dial: (link) => connectLink(link, { clock, demandTurns, demandBytesMax, dial, bridges }),
+    bridges,
     keeper,
     // An *advisory* is a message that tells clients of an event, here that a link has started or stopped.
     advise: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
@@ -116,7 +125,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   return {
     nodeLinks: links,
     linkListener: new LinkListener(node, links),
-    links: new LinkService(node, links, connector, keeper),
+    links: new LinkService(node, links, bridges, keeper),
     backlogs: new BacklogService(node, links),
   };
 }
@@ -128,7 +137,10 @@ function createDial({ options, appliedSettings }: LinkedNode): LinkConnectorPort
   };
 }
 
-function createKeeper({ options, broker, work }: LinkedNode, dial: LinkConnectorPorts['dial']): SubscriptionKeeper {
+function createKeeper(
+  { options, broker, work }: LinkedNode,
+  dial: LinkConnectorPorts['dial'],
+): SubscriptionKeeper<LinkSettings> {
   const { clock } = options;
   return new SubscriptionKeeper(options.links?.settings ?? [], {
     broker: options.broker,

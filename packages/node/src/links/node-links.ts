@@ -27,7 +27,7 @@ import { compareFilters, compareLinks, describeEndedLinks } from './link-changes
 import type { FilterChange } from './link-changes.ts';
 import { LinkClocks } from './link-clocks.ts';
 import type { TimeDifference } from './link-clocks.ts';
-import type { LinkConnector } from './link-connector.ts';
+import type { Bridges } from './bridges.ts';
 import { LinkLogger } from './link-logger.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
@@ -65,9 +65,9 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
-  readonly bridges: Pick<LinkConnector, 'admits' | 'obstacles'>;
+  readonly bridges: Pick<Bridges, 'admits' | 'obstacles'>;
   /** Looks after the links' durable subscriptions at other products while the links are open. */
-  readonly keeper: Pick<SubscriptionKeeper, 'begin' | 'end' | 'setLinks'>;
+  readonly keeper: Pick<SubscriptionKeeper<LinkSettings>, 'begin' | 'end' | 'setLinks'>;
   readonly advise: (advisoryEvent: AdvisoryEvent) => void;
   /** The id that this broker has given to the message with that number in another broker's *series* of numbers. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];

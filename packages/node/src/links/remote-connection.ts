@@ -1,22 +1,19 @@
-import { crc32 } from 'node:zlib';
-
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
 import { isDeletedTemporaryError, isTemporary } from '@lockstep/kernel';
-import type { Clock, Random, Timer } from '@lockstep/kernel';
+import type { Clock, LinkedExchange, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
-import { fetchedDuplicateKey, readRelayedMessage, replyToOf, sendRelayedMessage } from '@lockstep/stomp-server';
-import { StompError } from '@lockstep/stomp-server/codec';
+import { encodeUtf8, joinKept, StompError } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { ActiveMqParser } from './activemq-parser.ts';
 import type { ActiveMqReplies } from './activemq-replies.ts';
-import type { LinkedExchange } from './link-settings.ts';
 import { topicOfFetched } from './linked-exchanges.ts';
 import type { LinkedExchanges } from './linked-exchanges.ts';
 import type { RabbitQueues } from './rabbit-queues.ts';
+import type { RelayCodec } from './relay-codec.ts';
 
 /** Time for the remote broker to confirm DISCONNECT. It may first write all the messages that it has prefetched. */
 const disconnectTimeoutMs = 60_000;
@@ -29,7 +26,7 @@ const subscriptionPriority = -5;
 const pathHeader = 'lockstep-path';
 
 /** Marks a message of which ActiveMQ may have left out the body. Headers that begin with `lockstep-` would not cross a link. */
-const unknownBodyLine = Buffer.from('x-lockstep-body:unknown\n');
+const unknownBodyLine = encodeUtf8('x-lockstep-body:unknown\n');
 /** The end of the id of a message that ActiveMQ has got over STOMP, whose session has the number -1. */
 const idOfStompSender = /:-1:\d+:\d+$/;
 
@@ -37,6 +34,7 @@ type Action = ConnectionAction<ForwardedMessage>;
 
 export interface RemoteConnectionPorts {
   readonly clock: Clock;
+  readonly codec: RelayCodec;
   /** Opens another connection to the same address. Rejects with an error whose message is for operators. */
   readonly dial: (clientId?: string) => Promise<ClientConnection>;
   /**
@@ -119,7 +117,7 @@ export class RemoteConnection {
     this.#id = id;
     this.#ports = ports;
     this.#report = report;
-    this.#mark = ports.marks === null ? '' : `.${Buffer.from(ports.marks.bytes(12)).toString('base64url')}`;
+    this.#mark = ports.marks === null ? '' : `.${ports.marks.bytes(12).toBase64({ alphabet: 'base64url' })}`;
     ports.dial(clientId).then(
       (client) => this.#open(client),
       (error: unknown) => this.#lose(error instanceof Error ? error.message : String(error), 'destination'),
@@ -205,7 +203,7 @@ export class RemoteConnection {
   /** False: the message must wait for its reply address. `continues`: the waiting actions are then performed. */
   #prepareReplies(message: ForwardedMessage, continues: boolean): boolean {
     const { replies } = this.#ports;
-    const replyTo = replies && replyToOf(message);
+    const replyTo = replies && this.#ports.codec.replyToOf(message);
     if (replyTo === null || !isTemporary(replyTo)) return true;
     return replies!.prepare(replyTo, () => (continues ? this.#performEarly() : undefined));
   }
@@ -263,7 +261,7 @@ export class RemoteConnection {
     // `path` lists the brokers that the message has passed. `origin` and `to` number a topic's message for its
     // receivers, and the bridge fills them in.
     const message = {
-      ...readRelayedMessage(
+      ...this.#ports.codec.readRelayedMessage(
         frame,
         clock.wallMs(),
         localReplyTo,
@@ -283,14 +281,12 @@ export class RemoteConnection {
       subscription,
       ack: frame.header('ack') ?? id,
       id,
-      contentDigest: rabbit === null ? `${frame.header('timestamp') ?? ''} ${crc32(frame.body)}` : '',
-      digest: replies === null ? '' : fetchedDuplicateKey(frame, message.headerBlock),
+      contentDigest: rabbit === null ? `${frame.header('timestamp') ?? ''} ${this.#ports.codec.crc32(frame.body)}` : '',
+      digest: replies === null ? '' : this.#ports.codec.fetchedDuplicateKey(frame, message.headerBlock),
       // The remote broker counts this message's deliveries, and may drop it after too many. RabbitMQ's quorum queues
       // set this header.
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
-      message: isBodyUnknown
-        ? { ...message, headerBlock: Buffer.concat([message.headerBlock, unknownBodyLine]) }
-        : message,
+      message: isBodyUnknown ? { ...message, headerBlock: joinKept([message.headerBlock, unknownBodyLine]) } : message,
       bytes: message.headerBlock.length + message.body.length + (isBodyUnknown ? unknownBodyLine.length : 0),
       lacksBody,
       isBodyUnknown,
@@ -302,10 +298,10 @@ export class RemoteConnection {
   #send(client: ClientConnection, action: Extract<Action, { type: 'send' }>): void {
     const { message, receipt, transaction } = action;
     const { rabbit, replies, exchanges, clock } = this.#ports;
-    const replyTo = replies && replyToOf(message);
+    const replyTo = replies && this.#ports.codec.replyToOf(message);
     const headers: [string, string][] = [[pathHeader, message.path.join(',')]];
     if (transaction !== null) headers.push(['transaction', transaction]);
-    sendRelayedMessage(client, message, {
+    this.#ports.codec.sendRelayedMessage(client, message, {
       destination:
         exchanges.addressOf(message.destination) ??
         replies?.remoteNameOf(message.destination) ??

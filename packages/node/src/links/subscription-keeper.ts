@@ -4,8 +4,8 @@ import type { DurableSubscription } from '@lockstep/federation';
 import { drawDigits, sleep, WakeTimer } from '@lockstep/kernel';
 import type { Clock, Logger, Random } from '@lockstep/kernel';
 
+import type { BridgeSettings } from './bridge-settings.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
-import type { LinkSettings } from './link-settings.ts';
 
 /** The pause after a failed deletion doubles from `ms` up to `msMax`. */
 const pause = { ms: 250, msMax: 30_000 };
@@ -27,7 +27,8 @@ export interface Deletion {
   readonly isRefused: boolean;
 }
 
-export interface SubscriptionKeeperPorts {
+/** `Link`: a link's whole configuration, which `delete` needs to log in. */
+export interface SubscriptionKeeperPorts<Link> {
   /** This logical broker's id. */
   readonly broker: string;
   readonly clock: Clock;
@@ -38,11 +39,7 @@ export interface SubscriptionKeeperPorts {
   /** Resolves with true when the record is committed. */
   readonly record: (subscription: KeptSubscription) => Promise<boolean>;
   /** See `deleteSubscription`. */
-  readonly delete: (
-    link: LinkSettings,
-    subscription: KeptSubscription,
-    goneAt: Deletion['goneAt'],
-  ) => Promise<Deletion>;
+  readonly delete: (link: Link, subscription: KeptSubscription, goneAt: Deletion['goneAt']) => Promise<Deletion>;
 }
 
 /** What a link's bridge has last asked for. */
@@ -67,10 +64,10 @@ interface Failure extends Deletion {
  * The log has no passcodes, so the subscriptions of a removed link can be deleted only by a node that has seen the
  * link's settings since it started. Any other master reports them.
  */
-export class SubscriptionKeeper {
-  readonly #ports: SubscriptionKeeperPorts;
+export class SubscriptionKeeper<Link extends BridgeSettings> {
+  readonly #ports: SubscriptionKeeperPorts<Link>;
   /** The last settings of each link to another product, including the removed ones. */
-  readonly #known = new Map<string, LinkSettings>();
+  readonly #known = new Map<string, Link>();
   #configured: ReadonlySet<string> = new Set();
   /** By link. A link whose bridge has not asked yet keeps its subscriptions. */
   readonly #wishes = new Map<string, Wish>();
@@ -82,7 +79,7 @@ export class SubscriptionKeeper {
   #isRecording = false;
   #isDeleting = false;
 
-  constructor(links: readonly LinkSettings[], ports: SubscriptionKeeperPorts) {
+  constructor(links: readonly Link[], ports: SubscriptionKeeperPorts<Link>) {
     this.#ports = ports;
     this.#timer = new WakeTimer(ports.clock, () => this.#review());
     this.setLinks(links);
@@ -102,7 +99,7 @@ export class SubscriptionKeeper {
     });
   }
 
-  setLinks(links: readonly LinkSettings[]): void {
+  setLinks(links: readonly Link[]): void {
     const bridged = links.filter(({ peer }) => peer !== 'lockstep');
     for (const link of bridged) {
       if (this.#isActive) this.#warnIfMoved(link);
@@ -153,7 +150,7 @@ export class SubscriptionKeeper {
   }
 
   /** The new address may lead to the same broker, where deleting the subscriptions would lose their messages. */
-  #warnIfMoved({ name: link, uri, host }: LinkSettings): void {
+  #warnIfMoved({ name: link, uri, host }: Link): void {
     const before = this.#known.get(link);
     const names = this.#records.filter((one) => one.link === link).map(({ name }) => name);
     if (before === undefined || names.length === 0 || (before.uri === uri && before.host === host)) return;

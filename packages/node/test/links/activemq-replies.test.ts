@@ -1,6 +1,7 @@
 import type { ForwardedMessage } from '@lockstep/core';
 import type { RemoteEvent } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
+import { isLockstepTemporary } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { ActiveMqReplies } from '../../src/links/activemq-replies.ts';
@@ -14,6 +15,7 @@ function createBench(): { replies: ActiveMqReplies; connections: Set<(event: Eve
   const replies = new ActiveMqReplies({
     peer: 'activemq:old',
     clock: { monotonicMs: () => 0 } as Clock,
+    codec: { isLockstepTemporary },
     receives: true,
     converts: true,
     connect: (report) => {

@@ -1,23 +1,25 @@
+import { crc32 } from 'node:zlib';
+
 import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import { noAttributes } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { LinkMessage } from '@lockstep/federation';
-import { TurnQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
+import * as stompServer from '@lockstep/stomp-server';
 import { FakeConnection, SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
-import { LinkConnector } from '../../src/links/link-connector.ts';
-import type { LinkSettings } from '../../src/links/link-settings.ts';
-import type { LinkTransport } from '../../src/links/link-transport.ts';
+import type { BridgeConnection } from '../../src/links/bridge-connection.ts';
+import type { BridgeSettings } from '../../src/links/bridge-settings.ts';
+import { Bridges } from '../../src/links/bridges.ts';
 
 const nowMs = 1_790_000_000_000;
 const series = { broker: 'paris', link: 'far', incarnation: 1, opened: 1 };
 const rabbit = 'server:RabbitMQ/3.10.8';
 const activeMq = 'server:ActiveMQ/5.17.2';
 const mark = `.${Buffer.from(new SimRandom('marks').bytes(12)).toString('base64url')}`;
-const settings: LinkSettings = {
+const settings: BridgeSettings = {
   name: 'far',
   peer: 'stomp',
   uri: 'tcp://far:61613',
@@ -26,16 +28,8 @@ const settings: LinkSettings = {
   exclude: [],
   statics: ['/queue/q'],
   drains: [],
-  networkTtl: 8,
-  preferLocal: true,
-  login: null,
-  passcode: null,
   host: null,
-  tls: { ca: null, cert: null, key: null },
   inFlightMax: 5,
-  replayDelayMs: 100,
-  bytesPerSecondMax: Infinity,
-  messageBytesMax: Infinity,
 };
 
 /** A bridge to a broker whose bytes the test writes and reads, on the connection that was opened last. */
@@ -43,7 +37,7 @@ class Bench {
   readonly connections: FakeConnection[] = [];
   readonly said: LinkMessage<ForwardedMessage>[] = [];
   readonly lost: string[] = [];
-  readonly connector: LinkConnector;
+  readonly bridges: Bridges;
   monotonicMs = 0;
   readonly #turnEnd: (() => void)[] = [];
   readonly #timers = new Set<{ readonly dueMs: number; readonly callback: () => void }>();
@@ -58,12 +52,13 @@ class Bench {
     atTurnEnd: (callback) => void this.#turnEnd.push(callback),
     atNextTurn: (callback) => void this.#turnEnd.push(callback),
   };
-  #end: LinkTransport | null = null;
+  readonly #dial: () => Promise<ClientConnection>;
+  #end: BridgeConnection | null = null;
 
   /** `server`: the header by which CONNECTED names the product. */
   constructor(server: string) {
     const clock = this.#clock;
-    const dial = async (): Promise<ClientConnection> => {
+    this.#dial = async (): Promise<ClientConnection> => {
       const connection = new FakeConnection();
       const opening = openNodeConnection(parseBrokerUri(settings.uri).brokers[0]!, {
         network: { connect: async () => connection },
@@ -79,12 +74,11 @@ class Bench {
       return opening;
     };
     const store = { bound: () => null, countFree: () => Infinity, refusalOf: () => null, countDropped() {} };
-    this.connector = new LinkConnector({
+    this.bridges = new Bridges({
       broker: 'paris',
       random: new SimRandom('marks'),
       clock,
-      demandTurns: new TurnQueue(clock, 1),
-      dial,
+      codec: { ...stompServer, crc32 },
       keeper: { recordedFor: () => [], keepTopics() {}, obstacles: [] },
       storeOf: () => store,
       now: () => 7,
@@ -92,9 +86,9 @@ class Bench {
     });
   }
 
-  static async open(server: string, link: Partial<LinkSettings> = {}): Promise<Bench> {
+  static async open(server: string, link: Partial<BridgeSettings> = {}): Promise<Bench> {
     const bench = new Bench(server);
-    bench.#end = (await bench.connector.connect({ ...settings, ...link })).open({
+    bench.#end = bench.bridges.open({ ...settings, ...link }, await bench.#dial(), bench.#dial, {
       message: (_end, message) => void bench.said.push(message),
       lost: (_end, reason) => void bench.lost.push(reason),
     });
@@ -105,7 +99,7 @@ class Bench {
   }
 
   /** Opens a link that is ready to store the messages of its subscription `fetch-1`. */
-  static async fetching(server: string, link: Partial<LinkSettings>): Promise<Bench> {
+  static async fetching(server: string, link: Partial<BridgeSettings>): Promise<Bench> {
     const bench = await Bench.open(server, link);
     const id = { broker: `${link.peer ?? 'stomp'}:far`, link: 'far', incarnation: 1, opened: 7 };
     await bench.say({ type: 'progress', progress: { id, received: 0, ended: false, refused: [] } });
@@ -274,7 +268,7 @@ t.test('a RabbitMQ queue with its own arguments is used as declared, while it is
   t.match(bench.wrote(), /^SEND\ndestination:\/queue\/q\n/);
   await bench.hear(`ERROR\n\nPRECONDITION_FAILED - inequivalent arg 'x-message-ttl' for queue 'q' in vhost '/'\0`);
   t.match(bench.wrote(), /^SEND\ndestination:\/amq\/queue\/q\n/);
-  t.same([bench.lost, bench.said, bench.connector.obstacles], [[], [], []], 'no message is refused');
+  t.same([bench.lost, bench.said, bench.bridges.obstacles], [[], [], []], 'no message is refused');
   await bench.hear('RECEIPT\nreceipt-id:2\n\n\0');
   bench.connections.at(-1)!.break();
   bench.monotonicMs = 60_000;
@@ -301,7 +295,7 @@ t.test('an invalid frame ends the link on its first connection, and pauses one d
     const bench = await Bench.open('server:Odd');
     await bench.say(handOver(1, message('')));
     await bench.hear(text);
-    t.match(bench.connector.obstacles, [{ link: 'far', destination: '/queue/q', kind: 'refused', cause: reason }]);
+    t.match(bench.bridges.obstacles, [{ link: 'far', destination: '/queue/q', kind: 'refused', cause: reason }]);
     t.same(bench.lost, []);
     bench.connections.pop();
     await bench.hear(text);
@@ -351,13 +345,13 @@ t.test('a message whose JMS property `destination` is outside the drained patter
     t.same([bench.fetched.map((one) => one.destination), acknowledgedIn(bench.wrote())], [['/queue/trips.a'], ['2']]);
     await bench.wait(3_600_000);
     const cause = `the last one names "${destination}"`;
-    t.same(bench.connector.obstacles, [
+    t.same(bench.bridges.obstacles, [
       { link: 'far', destination: '/queue/trips.>', kind: 'unknown-destination', cause },
     ]);
   }
   const byName = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.a'] });
   await byName.hear(jmsMessage('1', { destination: 'Paris' }));
-  t.match([byName.fetched, byName.connector.obstacles], [[{ destination: '/queue/trips.a' }], { length: 0 }]);
+  t.match([byName.fetched, byName.bridges.obstacles], [[{ destination: '/queue/trips.a' }], { length: 0 }]);
 });
 
 t.test('messages with the same JMS property `message-id` are not duplicates, but a redelivery is', async (t) => {
@@ -404,7 +398,7 @@ t.test('only a later frame shows that a `content-length` is too large, and the l
   t.same(await bodiesAfter(bench, `bc\0\n${receipt()}`), ['a\0\nbc'], 'the rest of a binary body was late');
   t.same((await bodiesAfter(bench, jmsMessage('2', { 'content-length': '5000' }))).slice(1), []);
   t.same((await bodiesAfter(bench, `\n${receipt()}`)).slice(1), ['hi']);
-  t.same(bench.connector.obstacles, []);
+  t.same(bench.bridges.obstacles, []);
 });
 
 t.test('a frame that does not end is reported, although heart-beats arrive', async (t) => {
@@ -417,10 +411,10 @@ t.test('a frame that does not end is reported, although heart-beats arrive', asy
     }
   };
   await beat();
-  t.same(bench.connector.obstacles, []);
+  t.same(bench.bridges.obstacles, []);
   await bench.hear(jmsMessage('1', { 'content-length': '5000' }));
   await beat();
-  t.match(bench.connector.obstacles, [{ kind: 'not-subscribed', cause: /content-length may be wrong/ }]);
+  t.match(bench.bridges.obstacles, [{ kind: 'not-subscribed', cause: /content-length may be wrong/ }]);
   t.same([bench.fetched, bench.lost], [[], []]);
 });
 

@@ -102,6 +102,16 @@ export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** The first offset of the text at or after `from`; -1: there is none. Not for browsers. */
+export function indexOfText(bytes: Uint8Array, text: string, from: number): number {
+  return asBuffer(bytes).indexOf(text, from);
+}
+
+/** The last offset of the text at or before `from`; -1: there is none. Not for browsers. */
+export function lastIndexOfText(bytes: Uint8Array, text: string, from: number): number {
+  return asBuffer(bytes).lastIndexOf(text, from);
+}
+
 /** Whether the ASCII `text` begins at `start`. The caller has checked that enough bytes follow. */
 export function matchesAscii(bytes: Uint8Array, start: number, text: string): boolean {
   for (let i = 0; i < text.length; i++) if (bytes[start + i] !== text.charCodeAt(i)) return false;

@@ -21,7 +21,17 @@ export { StompError } from './stomp-error.ts';
 export type { StompErrorCode } from './stomp-error.ts';
 export type { ClientCommand, Command, ServerCommand } from './command.ts';
 export { HeartBeats } from '../connection/heart-beats.ts';
-export { allocateBytes, allocateKept, asNative, decodeRange, encodeUtf8, isolateBytes, joinKept } from './bytes.ts';
+export {
+  allocateBytes,
+  allocateKept,
+  asNative,
+  decodeRange,
+  encodeUtf8,
+  indexOfText,
+  isolateBytes,
+  joinKept,
+  lastIndexOfText,
+} from './bytes.ts';
 export { versionOf, withVersion } from './envelope.ts';
 export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';

@@ -1,0 +1,63 @@
+import type { LinkFilterOptions } from '@lockstep/core';
+import type { BridgeOptions } from '@lockstep/federation';
+import type { LinkedExchange } from '@lockstep/kernel';
+
+import { replyQueuesOf } from './rabbit-queues.ts';
+
+/** The part of a link's configuration that its bridge reads. The names of destinations lack the virtual host. */
+export interface BridgeSettings {
+  readonly name: string;
+  /**
+   * `activemq`: the remote broker reports its consumers. `stomp`: it does not, whichever product it is. A link to
+   * `lockstep` has no bridge.
+   */
+  readonly peer: 'lockstep' | 'activemq' | 'stomp';
+  /** The addresses of the remote broker. */
+  readonly uri: string;
+  /** The virtual host there; null: that of the address. */
+  readonly host: string | null;
+  /** The virtual host here; absent: the default one. */
+  readonly localHost?: string;
+  /** Messages with demand here are fetched from the remote broker. */
+  readonly duplex: boolean;
+  /** Patterns of the destinations that may use the link. */
+  readonly include: readonly string[];
+  /** Patterns of the destinations that may not use the link, even if `include` has them. */
+  readonly exclude: readonly string[];
+  /** The exchanges whose patterns are in `include`. Absent: none. */
+  readonly exchanges?: readonly LinkedExchange[];
+  /** Queues whose messages go to the remote broker even without consumers there. */
+  readonly statics: readonly string[];
+  /** Remote queues whose messages all come here, even without consumers here. */
+  readonly drains: readonly string[];
+  /** The most messages without a confirmation. */
+  readonly inFlightMax: number;
+}
+
+/**
+ * The destinations that may use the link. With `peer: stomp`, it includes the static queues too, and the queues here
+ * that stand for a RabbitMQ's reply queues (`replyQueuesOf`). So its `include` is never empty, and admits only what is
+ * named.
+ */
+export function bridgeFilterOf({ name, peer, include, exclude, statics }: BridgeSettings): LinkFilterOptions {
+  return { include: peer === 'stomp' ? [...include, ...statics, replyQueuesOf(name)] : include, exclude };
+}
+
+/** Two headers of the remote broker's CONNECTED frame. A missing header is empty. */
+interface ConnectedHeaders {
+  readonly session: string;
+  readonly server: string;
+}
+
+/**
+ * Recognizes the product by the header `server`. A RabbitMQ with `stomp.hide_server_info` sends none, and only the form
+ * of its session ids shows what it is. With `peer: activemq`, any other server counts as an ActiveMQ, except Artemis,
+ * which is a different product.
+ */
+export function productOf(
+  { peer }: BridgeSettings,
+  { server, session }: ConnectedHeaders,
+): BridgeOptions<unknown>['product'] {
+  if (server.includes('RabbitMQ') || (server === '' && /^session-[\w-]{22}$/.test(session))) return 'rabbitmq';
+  return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
+}

@@ -1,0 +1,168 @@
+import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
+import { DestinationPattern, LinkFilter } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
+import { Bridge, BridgeMemory } from '@lockstep/federation';
+import type { BridgeOptions, DrainedQueue, LocalStore } from '@lockstep/federation';
+import { temporaryDestinationDemand } from '@lockstep/kernel';
+import type { Clock, Random } from '@lockstep/kernel';
+
+import { bridgeFilterOf, productOf } from './bridge-settings.ts';
+import type { BridgeSettings } from './bridge-settings.ts';
+import { BridgeConnection } from './bridge-connection.ts';
+import type { BridgeEvents } from './bridge-connection.ts';
+import type { LinkObstacle } from './link-obstacle.ts';
+import { LinkedExchanges } from './linked-exchanges.ts';
+import { RabbitQueues, replyQueuesOf } from './rabbit-queues.ts';
+import type { RelayCodec } from './relay-codec.ts';
+import type { SubscriptionKeeper } from './subscription-keeper.ts';
+
+export interface BridgesPorts {
+  /** This logical broker's id. */
+  readonly broker: string;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly codec: RelayCodec;
+  /** The links' durable subscriptions at other products. */
+  readonly keeper: Pick<SubscriptionKeeper<BridgeSettings>, 'recordedFor' | 'keepTopics' | 'obstacles'>;
+  /** Returns what the link's bridge may read of this broker. `host`: the link's virtual host. */
+  readonly storeOf: (link: string, host?: string) => LocalStore;
+  /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
+  readonly now: () => number;
+  /** For tests: the bridges check their state at each flush. */
+  readonly checksInvariants: boolean;
+}
+
+/** Connects to one address of a link, and logs in. Rejects with an error whose message is for operators. */
+type DialAddress = (address: BrokerAddress, clientId?: string) => Promise<ClientConnection>;
+
+/** The state of a link that outlives its bridges. */
+interface BridgedLink {
+  /** What one bridge leaves for the next, such as the ids of stored messages and the counts of drained ones. */
+  readonly memory: BridgeMemory;
+  /** The addresses of a RabbitMQ's queues. Unused for other products. */
+  readonly queues: RabbitQueues;
+  /** The latest one, which may have ended. */
+  connection: BridgeConnection | null;
+}
+
+/**
+ * The bridges of a node's links to other products. Each time such a link comes up, `open` assembles a new bridge from
+ * the link's settings and from the product that has answered. The parts, from the link to the socket:
+ *
+ *   `BridgeConnection`   takes the link's messages, and runs the two parts below.
+ *   `Bridge`             decides what to send and to subscribe to. It does no I/O.
+ *   `RemoteConnection`   is one of the STOMP connections that the `Bridge` asks for.
+ *
+ * Invariant: all bridges of a link share one `BridgeMemory`, and only the latest one is asked.
+ */
+export class Bridges {
+  readonly #ports: BridgesPorts;
+  /** By the link's name. An entry stays when its link goes down or is removed. */
+  readonly #links = new Map<string, BridgedLink>();
+
+  constructor(ports: BridgesPorts) {
+    this.#ports = ports;
+  }
+
+  /** Why the bridges leave messages where they are. */
+  get obstacles(): readonly LinkObstacle[] {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const ofBridges = [...this.#links].flatMap(([link, { connection }]) =>
+      (connection?.bridge?.obstacles(nowMs) ?? []).map((obstacle) => ({ ...obstacle, link })),
+    );
+    return [...ofBridges, ...this.#ports.keeper.obstacles];
+  }
+
+  /**
+   * Whether the link's bridge takes a message of this destination and size now. A link without a bridge always does.
+   */
+  admits(link: string, destination: string, bytes: number): boolean {
+    const bridge = this.#links.get(link)?.connection?.bridge;
+    return bridge?.admits(destination, bytes, this.#ports.clock.monotonicMs()) ?? true;
+  }
+
+  /** Progress of the queues that the link *drains*: it fetches all their messages, with or without consumers here. */
+  drainProgress(link: BridgeSettings): readonly DrainedQueue[] {
+    const { clock } = this.#ports;
+    // The bridge notes times by the monotonic clock, and operators need those of the wall clock.
+    const toWallMs = clock.wallMs() - clock.monotonicMs();
+    return this.#stateOf(link).memory.drained.queues.map((queue) => {
+      return { ...queue, lastMs: queue.lastMs === null ? null : Math.round(queue.lastMs + toWallMs) };
+    });
+  }
+
+  /** Starts the link's traffic. `first`: the connection with which the link has come up. It has logged in. */
+  open(link: BridgeSettings, first: ClientConnection, dial: DialAddress, events: BridgeEvents): BridgeConnection {
+    const { clock, random, codec, keeper } = this.#ports;
+    const state = this.#stateOf(link);
+    const remote = { session: first.connectedHeader('session'), server: first.connectedHeader('server') };
+    const options = this.#bridgeOptions(link, productOf(link, remote), state.memory);
+    const ports = {
+      clock,
+      codec,
+      // All further connections go to the address of the first one. The other addresses of the URI may belong to
+      // brokers with other queues and consumers.
+      dial: async (clientId?: string) => dial(first.broker, clientId),
+      rabbit: options.product === 'rabbitmq' ? state.queues : null,
+      marks: options.product === 'activemq' ? random : null,
+      exchanges: new LinkedExchanges(link.exchanges ?? []),
+      replies:
+        options.product === 'activemq'
+          ? { peer: options.peer, receives: link.duplex || link.drains.length > 0, converts: options.reportsConsumers }
+          : null,
+      keepTopics: (topics: readonly string[]) =>
+        keeper.keepTopics(link.name, topics, (recorded) => state.connection?.setRecorded(recorded)),
+      listed: [...options.listed, ...link.drains],
+      admits: (destination: string) => options.filter.passes(destination) || isDrained(link, destination),
+    };
+    state.connection = new BridgeConnection(first, new Bridge(options), ports, events);
+    return state.connection;
+  }
+
+  /** Returns the link's state, which it creates if need be, and updates its drained queues from the settings. */
+  #stateOf({ name, drains }: BridgeSettings): BridgedLink {
+    const state = this.#links.getOrInsertComputed(name, () => ({
+      memory: new BridgeMemory(),
+      queues: new RabbitQueues(name),
+      connection: null,
+    }));
+    state.memory.drained.setDrains(drains);
+    return state;
+  }
+
+  #bridgeOptions(
+    link: BridgeSettings,
+    product: BridgeOptions<unknown>['product'],
+    memory: BridgeMemory,
+  ): BridgeOptions<ForwardedMessage> {
+    const { broker, keeper, storeOf, now, checksInvariants } = this.#ports;
+    const { name, peer, include, statics } = link;
+    const reportsConsumers = peer === 'activemq';
+    return {
+      broker,
+      // The id of a Lockstep broker has no colon, so this id is unique in the network.
+      peer: `${peer}:${name}`,
+      link: name,
+      product,
+      reportsConsumers,
+      fetches: link.duplex,
+      drains: link.drains,
+      filter: new LinkFilter(bridgeFilterOf(link)),
+      prefetch: link.inFlightMax,
+      // A broker that does not report its consumers is assumed to want all that the link includes.
+      listed: reportsConsumers ? statics : [...new Set([...include, ...statics])],
+      exchanges: (link.exchanges ?? []).map(({ pattern }) => pattern),
+      replies: { rabbitmq: replyQueuesOf(name), activemq: temporaryDestinationDemand, other: null }[product],
+      memory,
+      recorded: keeper.recordedFor(name),
+      store: storeOf(name, link.localHost),
+      openedMs: now(),
+      sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,
+      checksInvariants,
+    };
+  }
+}
+
+function isDrained({ drains }: BridgeSettings, queue: string): boolean {
+  return drains.some((pattern) => DestinationPattern.parse(pattern)?.covers(queue) === true);
+}
