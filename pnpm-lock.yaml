@@ -393,6 +393,9 @@ importers:
 
   packages/federation:
     dependencies:
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core

@@ -18,7 +18,7 @@ const graph: Readonly<Record<string, readonly string[]>> = {
   // Only the codec.
   client: ['stomp-server'],
   'raft-log': ['kernel'],
-  federation: ['kernel', 'core', 'stomp-server'],
+  federation: ['kernel', 'core', 'client', 'stomp-server'],
   api: ['kernel', 'core'],
   node: ['kernel', 'core', 'client', 'stomp-server', 'openwire-server', 'raft-log', 'federation', 'api'],
   platform: ofNode,

@@ -25,20 +25,11 @@ export type { LinkHello, LinkMessage } from './protocol/messages.ts';
 export { forwardQueueIn } from './routing/replaced-brokers.ts';
 export type { EndedSubscriptions } from './routing/replaced-brokers.ts';
 
-export { BridgeMemory } from './bridge/bridge-memory.ts';
-export type { DrainedQueue } from './bridge/bridge-memory.ts';
-export type {
-  BridgeAction,
-  BridgeObstacle,
-  BridgeOptions,
-  ConnectionAction,
-  ConnectionFault,
-  DurableSubscription,
-  LocalStore,
-  RemoteDelivery,
-  RemoteEvent,
-  RemoteSubscription,
-} from './bridge/bridge-types.ts';
-export { Bridge } from './bridge/bridge.ts';
-export { durableNamePrefix } from './bridge/fetch/durable-topics.ts';
+export { bridgeFilterOf } from './bridge/bridge-settings.ts';
+export type { LocalStore } from './bridge/bridge-types.ts';
+export { Bridges } from './bridge/bridges.ts';
+export { deleteSubscription } from './bridge/fetch/delete-subscription.ts';
+export { SubscriptionKeeper } from './bridge/fetch/subscription-keeper.ts';
+export { describeObstacle } from './bridge/link-obstacle.ts';
+export type { LinkObstacle } from './bridge/link-obstacle.ts';
 export { bridgeWindowBytes } from './bridge/send/sent-messages.ts';

@@ -1,6 +1,9 @@
-import { Bridge, BridgeMemory, bridgeWindowBytes } from '../../src/index.ts';
 import { passAll } from '@lockstep/core';
-import type { BridgeAction, BridgeOptions, ConnectionAction, LocalStore } from '../../src/index.ts';
+
+import { BridgeMemory } from '../../src/bridge/bridge-memory.ts';
+import type { BridgeAction, BridgeOptions, ConnectionAction, LocalStore } from '../../src/bridge/bridge-types.ts';
+import { Bridge } from '../../src/bridge/bridge.ts';
+import { bridgeWindowBytes } from '../../src/bridge/send/sent-messages.ts';
 import { Side } from '../link/link-bench.ts';
 import { BenchStore } from '../link/bench-store.ts';
 import type { Mail } from '../link/bench-store.ts';

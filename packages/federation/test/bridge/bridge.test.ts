@@ -1,7 +1,7 @@
 import type { ForwardedMessage } from '@lockstep/core';
 import t from 'tap';
 
-import type { BridgeAction } from '../../src/index.ts';
+import type { BridgeAction } from '../../src/bridge/bridge-types.ts';
 import type { Mail } from '../link/bench-store.ts';
 import { BridgeBench, mail } from './bridge-bench.ts';
 

@@ -1,6 +1,6 @@
 import { DestinationPattern } from '@lockstep/core';
 
-import type { ConnectionAction, ConnectionFault, RemoteEvent } from '../../src/index.ts';
+import type { ConnectionAction, ConnectionFault, RemoteEvent } from '../../src/bridge/bridge-types.ts';
 import type { Mail } from '../link/bench-store.ts';
 
 /** Returns the size of a message, which its id states after a colon. */

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { BridgeAction } from '../../src/index.ts';
+import type { BridgeAction } from '../../src/bridge/bridge-types.ts';
 import type { Mail } from '../link/bench-store.ts';
 import { BridgeBench, ids, mail } from './bridge-bench.ts';
 

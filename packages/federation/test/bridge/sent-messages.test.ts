@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { SentMessages } from '../../src/bridge/send/sent-messages.ts';
-import type { BridgeAction } from '../../src/index.ts';
+import type { BridgeAction } from '../../src/bridge/bridge-types.ts';
 
 t.test('numbers that the link skips, because they were settled meanwhile, hold up no reply', async (t) => {
   const sent = new SentMessages<never>();

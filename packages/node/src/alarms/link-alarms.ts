@@ -1,12 +1,10 @@
 import type { LinkView } from '@lockstep/api';
 import type { LinkOverflow, OversizedMessages } from '@lockstep/core';
-import { faultTexts } from '@lockstep/federation';
-import type { EndedSubscriptions, LinkRefusal, RemoteBacklog } from '@lockstep/federation';
+import { describeObstacle, faultTexts } from '@lockstep/federation';
+import type { EndedSubscriptions, LinkObstacle, LinkRefusal, RemoteBacklog } from '@lockstep/federation';
 import { defaultHost, hostMarkOf, hostOf, hostOption, isForwardQueue, isTopic } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
-import { describeObstacle } from '../links/link-obstacle.ts';
-import type { LinkObstacle } from '../links/link-obstacle.ts';
 import { brokerArguments, describeBroker, describeRefusal, describeReplaced } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 

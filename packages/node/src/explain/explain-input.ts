@@ -1,9 +1,15 @@
 import type { OversizedMessages, QueueDetails, ReachedQuota, SeriesId } from '@lockstep/core';
-import type { LinkDetails, LinkRefusal, LostDemand, RemoteBacklog, RemoteCapacity } from '@lockstep/federation';
+import type {
+  LinkDetails,
+  LinkObstacle,
+  LinkRefusal,
+  LostDemand,
+  RemoteBacklog,
+  RemoteCapacity,
+} from '@lockstep/federation';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { QueueTrend } from '../history/broker-history.ts';
-import type { LinkObstacle } from '../links/link-obstacle.ts';
 import type { NodeClientsView, NodeSubscription } from './types.ts';
 
 /** All data from which reasons are derived, gathered at one time. */

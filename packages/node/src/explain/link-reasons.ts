@@ -1,8 +1,8 @@
 import type { DispatchDetails, Replica } from '@lockstep/core';
+import { describeObstacle } from '@lockstep/federation';
 import type { LinkRefusal } from '@lockstep/federation';
 import { bareName, defaultHost, hostOf, hostOption } from '@lockstep/kernel';
 
-import { describeObstacle } from '../links/link-obstacle.ts';
 import { describeRefusal, describeReplaced } from '../links/link-views.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { AskableLinks, DepartedMessage, ExplainInput } from './explain-input.ts';

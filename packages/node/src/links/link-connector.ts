@@ -1,10 +1,10 @@
 import { openNodeConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
-import { ResumedConnection, formatAddress, NetworkError } from '@lockstep/kernel';
+import type { Bridges } from '@lockstep/federation';
+import { formatAddress, NetworkError, ResumedConnection } from '@lockstep/kernel';
 import type { Connection, Random } from '@lockstep/kernel';
 
 import type { BrokerNodeOptions } from '../assembly/node-options.ts';
-import type { Bridges } from './bridges.ts';
 import type { LinkSettings } from './link-settings.ts';
 import { openLinkConnection, heartBeatMs } from './link-transport.ts';
 import type { LinkWirePorts, EstablishedTransport } from './link-transport.ts';

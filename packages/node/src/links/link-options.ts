@@ -19,12 +19,11 @@
  * broker's demand for one destination.
  */
 import { LinkFilter } from '@lockstep/core';
-import { bridgeWindowBytes } from '@lockstep/federation';
+import { bridgeFilterOf, bridgeWindowBytes } from '@lockstep/federation';
 import type { BrokerLink, BrokerLinksOptions, LinkHello } from '@lockstep/federation';
 import { allTopics, inHost, plainName } from '@lockstep/kernel';
 
 import type { LinkSettings } from './link-settings.ts';
-import { bridgeFilterOf } from './bridge-settings.ts';
 
 /**
  * Options that the configuration does not offer. A pause begins at `ms`, and doubles up to `msMax`. `refusalPause`

@@ -1,16 +1,12 @@
 import type { LinkView } from '@lockstep/api';
-import { isIncomingLink } from '@lockstep/federation';
-import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
+import { describeObstacle, isIncomingLink } from '@lockstep/federation';
+import type { Bridges, LinkDetails, LinkObstacle, LinkRefusal, SubscriptionKeeper } from '@lockstep/federation';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
-import type { Bridges } from './bridges.ts';
 import type { LinkedNode } from './link-listener.ts';
-import { describeObstacle } from './link-obstacle.ts';
-import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkCommandRequest, LinkOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
-import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
 const logIsBusy: LinkOutcome = { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 
 import type { Broker } from '@lockstep/core';
-import { absentLinks, MasterLinks } from '@lockstep/federation';
+import { absentLinks, Bridges, deleteSubscription, MasterLinks, SubscriptionKeeper } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import {
@@ -15,8 +15,6 @@ import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
-import { Bridges } from './bridges.ts';
-import { deleteSubscription } from './delete-subscription.ts';
 import { explainHeldLink } from './held-links.ts';
 import { connectLink, dialLink } from './link-connector.ts';
 import type { LinkConnectorPorts } from './link-connector.ts';
@@ -27,7 +25,6 @@ import type { LinkSettings } from './link-settings.ts';
 import { demandStepsPerTurn } from './link-transport.ts';
 import { NodeLinks } from './node-links.ts';
 import { RenewalPacer } from './renewal-pacer.ts';
-import { SubscriptionKeeper } from './subscription-keeper.ts';
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {

@@ -2,6 +2,7 @@ import { datedExpiryBit, withLocalExpiry, withTimeLeft } from '@lockstep/core';
 import type { AdvisoryEvent, ForwardedMessage, LinkOverflow, OversizedMessages, SeriesId } from '@lockstep/core';
 import { faultTexts } from '@lockstep/federation';
 import type {
+  Bridges,
   BrokerLink,
   BrokerLinksOptions,
   ConnectionPort,
@@ -11,11 +12,13 @@ import type {
   LinkHello,
   LinkInput,
   LinkMessage,
+  LinkObstacle,
   LinkRefusal,
   LostDemand,
   MasterLinks,
   RemoteBacklog,
   RemoteCapacity,
+  SubscriptionKeeper,
 } from '@lockstep/federation';
 import { assert, defaultHost, inHost, WakeTimer } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
@@ -27,16 +30,13 @@ import { compareFilters, compareLinks, describeEndedLinks } from './link-changes
 import type { FilterChange } from './link-changes.ts';
 import { LinkClocks } from './link-clocks.ts';
 import type { TimeDifference } from './link-clocks.ts';
-import type { Bridges } from './bridges.ts';
 import { LinkLogger } from './link-logger.ts';
-import type { LinkObstacle } from './link-obstacle.ts';
 import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
 import { openLinkConnection } from './link-transport.ts';
 import type { EstablishedTransport, LinkTransport, LinkTransportEvents, LinkWirePorts } from './link-transport.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
-import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 /** The public members of `MasterLinks`, so that a test can replace it. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;

@@ -1,5 +1,4 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import type { ConnectionAction, RemoteDelivery, RemoteEvent } from '@lockstep/federation';
 import {
   bareName,
   destinationName,
@@ -13,7 +12,8 @@ import {
 } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
-import type { RelayCodec } from './relay-codec.ts';
+import type { ConnectionAction, RemoteDelivery, RemoteEvent } from '../bridge-types.ts';
+import type { RelayCodec } from '../connections/relay-codec.ts';
 
 type Event = RemoteEvent<ForwardedMessage>;
 

@@ -115,7 +115,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
    * MESSAGE, or lacks that header.
    */
   #dropLength(unreadBytes: number): boolean {
-    const all = this.#chunks.length === 1 ? this.#chunks[0]! : joinKept(this.#chunks);
+    const all: Uint8Array = this.#chunks.length === 1 ? this.#chunks[0]! : joinKept(this.#chunks);
     const bytes = all.subarray(all.length - unreadBytes);
     // Skips the heart-beats before the frame.
     const start = bytes.findIndex((byte) => byte > lineFeed);

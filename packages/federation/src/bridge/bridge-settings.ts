@@ -1,8 +1,8 @@
 import type { LinkFilterOptions } from '@lockstep/core';
-import type { BridgeOptions } from '@lockstep/federation';
 import type { LinkedExchange } from '@lockstep/kernel';
 
-import { replyQueuesOf } from './rabbit-queues.ts';
+import type { BridgeOptions } from './bridge-types.ts';
+import { replyQueuesOf } from './dialects/rabbit-queues.ts';
 
 /** The part of a link's configuration that its bridge reads. The names of destinations lack the virtual host. */
 export interface BridgeSettings {

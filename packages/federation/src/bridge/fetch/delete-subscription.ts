@@ -4,9 +4,9 @@ import type { KeptSubscription } from '@lockstep/core';
 import { formatAddress, toRabbitAddress } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
-import { productOf } from './bridge-settings.ts';
-import type { BridgeSettings } from './bridge-settings.ts';
-import { disconnect, remoteDurableHeaders } from './remote-connection.ts';
+import { productOf } from '../bridge-settings.ts';
+import type { BridgeSettings } from '../bridge-settings.ts';
+import { disconnect, remoteDurableHeaders } from '../connections/remote-connection.ts';
 import type { Deletion } from './subscription-keeper.ts';
 
 const timeoutMs = 30_000;

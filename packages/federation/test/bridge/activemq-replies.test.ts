@@ -1,10 +1,10 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import type { RemoteEvent } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
 import { isLockstepTemporary } from '@lockstep/stomp-server';
 import t from 'tap';
 
-import { ActiveMqReplies } from '../../src/links/activemq-replies.ts';
+import type { RemoteEvent } from '../../src/bridge/bridge-types.ts';
+import { ActiveMqReplies } from '../../src/bridge/dialects/activemq-replies.ts';
 
 type Event = RemoteEvent<ForwardedMessage>;
 

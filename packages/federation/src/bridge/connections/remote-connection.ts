@@ -1,6 +1,5 @@
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
-import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
 import { isDeletedTemporaryError, isTemporary } from '@lockstep/kernel';
 import type { Clock, LinkedExchange, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
@@ -8,11 +7,12 @@ import type { ClientConnection } from '@lockstep/client/connection';
 import { encodeUtf8, joinKept, StompError } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { ActiveMqParser } from './activemq-parser.ts';
-import type { ActiveMqReplies } from './activemq-replies.ts';
+import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '../bridge-types.ts';
+import { ActiveMqParser } from '../dialects/activemq-parser.ts';
+import type { ActiveMqReplies } from '../dialects/activemq-replies.ts';
+import type { RabbitQueues } from '../dialects/rabbit-queues.ts';
 import { topicOfFetched } from './linked-exchanges.ts';
 import type { LinkedExchanges } from './linked-exchanges.ts';
-import type { RabbitQueues } from './rabbit-queues.ts';
 import type { RelayCodec } from './relay-codec.ts';
 
 /** Time for the remote broker to confirm DISCONNECT. It may first write all the messages that it has prefetched. */

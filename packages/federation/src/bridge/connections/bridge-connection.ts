@@ -1,12 +1,14 @@
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import type { ForwardedMessage } from '@lockstep/core';
-import type { Bridge, BridgeAction, DurableSubscription, LinkMessage, RemoteEvent } from '@lockstep/federation';
 import { allConsumerAdvisories, WakeTimer } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { ActiveMqReplies } from './activemq-replies.ts';
-import type { ActiveMqRepliesPorts } from './activemq-replies.ts';
+import type { LinkMessage } from '../../protocol/messages.ts';
+import type { BridgeAction, DurableSubscription, RemoteEvent } from '../bridge-types.ts';
+import type { Bridge } from '../bridge.ts';
+import { ActiveMqReplies } from '../dialects/activemq-replies.ts';
+import type { ActiveMqRepliesPorts } from '../dialects/activemq-replies.ts';
 import { disconnect, RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
 

@@ -1,5 +1,6 @@
-import type { BridgeObstacle } from '@lockstep/federation';
 import { isTopic } from '@lockstep/kernel';
+
+import type { BridgeObstacle } from './bridge-types.ts';
 
 /** Why a link to another product leaves messages where they are. */
 export interface LinkObstacle extends BridgeObstacle {

@@ -1,20 +1,22 @@
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 import { DestinationPattern, LinkFilter } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
-import { Bridge, BridgeMemory } from '@lockstep/federation';
-import type { BridgeOptions, DrainedQueue, LocalStore } from '@lockstep/federation';
 import { temporaryDestinationDemand } from '@lockstep/kernel';
 import type { Clock, Random } from '@lockstep/kernel';
 
+import { BridgeMemory } from './bridge-memory.ts';
+import type { DrainedQueue } from './bridge-memory.ts';
 import { bridgeFilterOf, productOf } from './bridge-settings.ts';
 import type { BridgeSettings } from './bridge-settings.ts';
-import { BridgeConnection } from './bridge-connection.ts';
-import type { BridgeEvents } from './bridge-connection.ts';
+import type { BridgeOptions, LocalStore } from './bridge-types.ts';
+import { Bridge } from './bridge.ts';
+import { BridgeConnection } from './connections/bridge-connection.ts';
+import type { BridgeEvents } from './connections/bridge-connection.ts';
+import { LinkedExchanges } from './connections/linked-exchanges.ts';
+import type { RelayCodec } from './connections/relay-codec.ts';
+import { RabbitQueues, replyQueuesOf } from './dialects/rabbit-queues.ts';
+import type { SubscriptionKeeper } from './fetch/subscription-keeper.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
-import { LinkedExchanges } from './linked-exchanges.ts';
-import { RabbitQueues, replyQueuesOf } from './rabbit-queues.ts';
-import type { RelayCodec } from './relay-codec.ts';
-import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 export interface BridgesPorts {
   /** This logical broker's id. */

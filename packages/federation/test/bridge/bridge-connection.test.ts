@@ -4,15 +4,15 @@ import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection'
 import type { ClientConnection } from '@lockstep/client/connection';
 import { noAttributes } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
-import type { LinkMessage } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
-import * as stompServer from '@lockstep/stomp-server';
 import { FakeConnection, SimRandom } from '@lockstep/testkit';
+import * as stompServer from '@lockstep/stomp-server';
 import t from 'tap';
 
-import type { BridgeConnection } from '../../src/links/bridge-connection.ts';
-import type { BridgeSettings } from '../../src/links/bridge-settings.ts';
-import { Bridges } from '../../src/links/bridges.ts';
+import type { BridgeSettings } from '../../src/bridge/bridge-settings.ts';
+import { Bridges } from '../../src/bridge/bridges.ts';
+import type { BridgeConnection } from '../../src/bridge/connections/bridge-connection.ts';
+import type { LinkMessage } from '../../src/protocol/messages.ts';
 
 const nowMs = 1_790_000_000_000;
 const series = { broker: 'paris', link: 'far', incarnation: 1, opened: 1 };

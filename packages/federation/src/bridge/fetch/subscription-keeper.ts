@@ -1,11 +1,11 @@
 import type { KeptSubscription } from '@lockstep/core';
-import { durableNamePrefix } from '@lockstep/federation';
-import type { DurableSubscription } from '@lockstep/federation';
 import { drawDigits, sleep, WakeTimer } from '@lockstep/kernel';
 import type { Clock, Logger, Random } from '@lockstep/kernel';
 
-import type { BridgeSettings } from './bridge-settings.ts';
-import type { LinkObstacle } from './link-obstacle.ts';
+import type { BridgeSettings } from '../bridge-settings.ts';
+import type { DurableSubscription } from '../bridge-types.ts';
+import type { LinkObstacle } from '../link-obstacle.ts';
+import { durableNamePrefix } from './durable-topics.ts';
 
 /** The pause after a failed deletion doubles from `ms` up to `msMax`. */
 const pause = { ms: 250, msMax: 30_000 };
