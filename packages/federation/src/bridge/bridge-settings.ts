@@ -1,7 +1,6 @@
 import type { LinkFilterOptions } from '@lockstep/core';
 import type { LinkedExchange } from '@lockstep/kernel';
 
-import type { BridgeOptions } from './bridge-types.ts';
 import { replyQueuesOf } from './dialects/rabbit-queues.ts';
 
 /** The part of a link's configuration that its bridge reads. The names of destinations lack the virtual host. */
@@ -41,23 +40,4 @@ export interface BridgeSettings {
  */
 export function bridgeFilterOf({ name, peer, include, exclude, statics }: BridgeSettings): LinkFilterOptions {
   return { include: peer === 'stomp' ? [...include, ...statics, replyQueuesOf(name)] : include, exclude };
-}
-
-/** Two headers of the remote broker's CONNECTED frame. A missing header is empty. */
-interface ConnectedHeaders {
-  readonly session: string;
-  readonly server: string;
-}
-
-/**
- * Recognizes the product by the header `server`. A RabbitMQ with `stomp.hide_server_info` sends none, and only the form
- * of its session ids shows what it is. With `peer: activemq`, any other server counts as an ActiveMQ, except Artemis,
- * which is a different product.
- */
-export function productOf(
-  { peer }: BridgeSettings,
-  { server, session }: ConnectedHeaders,
-): BridgeOptions<unknown>['product'] {
-  if (server.includes('RabbitMQ') || (server === '' && /^session-[\w-]{22}$/.test(session))) return 'rabbitmq';
-  return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }

@@ -8,54 +8,9 @@
  * subscribing. It numbers its STOMP connections, and `connection` is always such a number. A *receipt* is the remote
  * broker's confirmation of a frame. A *destination* is a queue or topic.
  */
-import type { ForwardedMessage, KeptSubscription, LinkDropCause, LinkFilter, Refusal } from '@lockstep/core';
+import type { ForwardedMessage, KeptSubscription, LinkDropCause, Refusal } from '@lockstep/core';
 
 import type { LinkMessage } from '../protocol/messages.ts';
-import type { BridgeMemory } from './bridge-memory.ts';
-
-export interface BridgeOptions<M> {
-  /** This logical broker's id. */
-  readonly broker: string;
-  /** The id by which this network knows the remote broker. No Lockstep broker has such an id. */
-  readonly peer: string;
-  /** The link's name. */
-  readonly link: string;
-  readonly product: 'activemq' | 'rabbitmq' | 'other';
-  /** The remote broker reports its consumers by *advisories*, which are messages on special topics of an ActiveMQ. */
-  readonly reportsConsumers: boolean;
-  /** Messages with demand here are fetched from the remote broker. */
-  readonly fetches: boolean;
-  /** Queues that are drained: their messages are fetched without demand here. Names, or with ActiveMQ also patterns. */
-  readonly drains: readonly string[];
-  /** Destinations whose messages are sent without announced demand: names, or the patterns of exchanges. */
-  readonly listed: readonly string[];
-  /** The pattern of the destinations here that stand for reply queues of the remote broker; null: it has none. */
-  readonly replies: string | null;
-  /** Those of `listed` that stand for exchanges. */
-  readonly exchanges: readonly string[];
-  /** The link's durable subscriptions in the log, the oldest first. */
-  readonly recorded: readonly DurableSubscription[];
-  /** The destinations that may use the link. */
-  readonly filter: LinkFilter;
-  /**
-   * The greatest number of unacknowledged messages per subscription, and of messages that the link sends unconfirmed.
-   */
-  readonly prefetch: number;
-  /** Greater than for every earlier bridge of the link, in milliseconds since the epoch. */
-  readonly openedMs: number;
-  /**
-   * What the link remembers from its earlier bridges: the ids of the messages that this broker has `stored` or the
-   * remote broker has `confirmed`, the bridge's own `sessions`, the remote broker's durable subscriptions (`durables`),
-   * and the counts of `drained` messages.
-   */
-  readonly memory: BridgeMemory;
-  /** Reads this broker's limits, and the link's messages that wait for an answer (`bound`). */
-  readonly store: LocalStore;
-  /** Size of header block and body. */
-  readonly sizeOf: (message: M) => number;
-  /** For tests: each `flush` checks that every message of the link is in one place. */
-  readonly checksInvariants?: boolean;
-}
 
 /** The parts of a message that a bridge reads and writes. */
 export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to' | 'fetchedId'>;
@@ -69,7 +24,7 @@ export interface RemoteDelivery<M> {
   readonly id: string;
   /**
    * A digest of the message's time and body. It tells apart messages with the same `id`, which a JMS property
-   * `message-id` can set to anything.
+   * `message-id` can set to anything. Empty unless the dialect `hasStableIds`, and so is `digest`.
    */
   readonly contentDigest: string;
   /**

@@ -1,6 +1,7 @@
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
-import type { BridgeAction, BridgedMessage, BridgeObstacle, BridgeOptions, RemoteEvent } from './bridge-types.ts';
+import type { BridgeOptions } from './bridge-options.ts';
+import type { BridgeAction, BridgedMessage, BridgeObstacle, RemoteEvent } from './bridge-types.ts';
 import { durableNamePrefix } from './fetch/durable-topics.ts';
 import { LocalDemandView } from './local-demand-view.ts';
 import { RemoteConsumers } from './remote-consumers.ts';
@@ -56,7 +57,7 @@ export class Bridge<M extends BridgedMessage> {
   #transientCount = 0;
 
   constructor(options: BridgeOptions<M>) {
-    const { broker, peer, link, openedMs, memory, store, prefetch } = options;
+    const { broker, peer, link, dialect, openedMs, memory, store, prefetch } = options;
     this.#options = options;
     this.#remoteDemand = new RemoteDemandView(peer, openedMs);
     this.#consumers = options.reportsConsumers
@@ -64,9 +65,8 @@ export class Bridge<M extends BridgedMessage> {
       : null;
     let connections = 0;
     const nextConnection = (): number => ++connections;
-    const isActiveMq = options.product === 'activemq';
     this.#sends = new RemoteSends(
-      { transacts: isActiveMq, window: prefetch, confirmed: memory.confirmed, store, nextConnection },
+      { transacts: dialect.prefersTransactions, window: prefetch, confirmed: memory.confirmed, store, nextConnection },
       this.#sentMessages,
     );
     this.#fetches = new RemoteFetches(options, this.#localDemand, nextConnection);

@@ -1,20 +1,22 @@
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
-import { DestinationPattern, LinkFilter } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
-import { temporaryDestinationDemand } from '@lockstep/kernel';
 import type { Clock, Random } from '@lockstep/kernel';
 
 import { BridgeMemory } from './bridge-memory.ts';
 import type { DrainedQueue } from './bridge-memory.ts';
-import { bridgeFilterOf, productOf } from './bridge-settings.ts';
+import type { BridgeOptions } from './bridge-options.ts';
+import { bridgeFilterOf } from './bridge-settings.ts';
 import type { BridgeSettings } from './bridge-settings.ts';
-import type { BridgeOptions, LocalStore } from './bridge-types.ts';
+import type { LocalStore } from './bridge-types.ts';
 import { Bridge } from './bridge.ts';
 import { BridgeConnection } from './connections/bridge-connection.ts';
-import type { BridgeEvents } from './connections/bridge-connection.ts';
+import type { BridgeConnectionPorts, BridgeEvents } from './connections/bridge-connection.ts';
 import { LinkedExchanges } from './connections/linked-exchanges.ts';
 import type { RelayCodec } from './connections/relay-codec.ts';
-import { RabbitQueues, replyQueuesOf } from './dialects/rabbit-queues.ts';
+import { chooseDialect } from './dialects/choose-dialect.ts';
+import type { Dialect } from './dialects/dialect.ts';
+import { RabbitQueues } from './dialects/rabbit-queues.ts';
 import type { SubscriptionKeeper } from './fetch/subscription-keeper.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 
@@ -41,19 +43,20 @@ type DialAddress = (address: BrokerAddress, clientId?: string) => Promise<Client
 interface BridgedLink {
   /** What one bridge leaves for the next, such as the ids of stored messages and the counts of drained ones. */
   readonly memory: BridgeMemory;
-  /** The addresses of a RabbitMQ's queues. Unused for other products. */
-  readonly queues: RabbitQueues;
+  /** Which addresses work for the queues of a RabbitMQ. */
+  readonly rabbitQueues: RabbitQueues;
   /** The latest one, which may have ended. */
   connection: BridgeConnection | null;
 }
 
 /**
  * The bridges of a node's links to other products. Each time such a link comes up, `open` assembles a new bridge from
- * the link's settings and from the product that has answered. The parts, from the link to the socket:
+ * the link's settings and from the product that has answered. Its parts are:
  *
- *   `BridgeConnection`   takes the link's messages, and runs the two parts below.
+ *   `BridgeConnection`   takes the link's messages, and runs the parts below.
  *   `Bridge`             decides what to send and to subscribe to. It does no I/O.
  *   `RemoteConnection`   is one of the STOMP connections that the `Bridge` asks for.
+ *   `Dialect`            tells these parts how the product differs from others.
  *
  * Invariant: all bridges of a link share one `BridgeMemory`, and only the latest one is asked.
  */
@@ -97,25 +100,30 @@ export class Bridges {
   open(link: BridgeSettings, first: ClientConnection, dial: DialAddress, events: BridgeEvents): BridgeConnection {
     const { clock, random, codec, keeper } = this.#ports;
     const state = this.#stateOf(link);
-    const remote = { session: first.connectedHeader('session'), server: first.connectedHeader('server') };
-    const options = this.#bridgeOptions(link, productOf(link, remote), state.memory);
-    const ports = {
+    const dialect = chooseDialect(first, link.peer);
+    const options = this.#bridgeOptions(link, dialect, state.memory);
+    const ports: BridgeConnectionPorts = {
       clock,
+      random,
       codec,
+      dialect,
       // All further connections go to the address of the first one. The other addresses of the URI may belong to
       // brokers with other queues and consumers.
-      dial: async (clientId?: string) => dial(first.broker, clientId),
-      rabbit: options.product === 'rabbitmq' ? state.queues : null,
-      marks: options.product === 'activemq' ? random : null,
+      dial: async (clientId) => dial(first.broker, clientId),
       exchanges: new LinkedExchanges(link.exchanges ?? []),
-      replies:
-        options.product === 'activemq'
-          ? { peer: options.peer, receives: link.duplex || link.drains.length > 0, converts: options.reportsConsumers }
-          : null,
-      keepTopics: (topics: readonly string[]) =>
-        keeper.keepTopics(link.name, topics, (recorded) => state.connection?.setRecorded(recorded)),
       listed: [...options.listed, ...link.drains],
-      admits: (destination: string) => options.filter.passes(destination) || isDrained(link, destination),
+      // A remote sender can fake a dead letter's original destination, so only a single name that the link admits is
+      // believed.
+      mayReach: (name) =>
+        !isComposite(name) && !hasWildcard(name) && (options.filter.passes(name) || isDrained(link, name)),
+      rabbitQueues: state.rabbitQueues,
+      replyOptions: {
+        peer: options.peer,
+        receives: link.duplex || link.drains.length > 0,
+        converts: options.reportsConsumers,
+      },
+      keepTopics: (topics) =>
+        keeper.keepTopics(link.name, topics, (recorded) => state.connection?.setRecorded(recorded)),
     };
     state.connection = new BridgeConnection(first, new Bridge(options), ports, events);
     return state.connection;
@@ -125,18 +133,14 @@ export class Bridges {
   #stateOf({ name, drains }: BridgeSettings): BridgedLink {
     const state = this.#links.getOrInsertComputed(name, () => ({
       memory: new BridgeMemory(),
-      queues: new RabbitQueues(name),
+      rabbitQueues: new RabbitQueues(name),
       connection: null,
     }));
     state.memory.drained.setDrains(drains);
     return state;
   }
 
-  #bridgeOptions(
-    link: BridgeSettings,
-    product: BridgeOptions<unknown>['product'],
-    memory: BridgeMemory,
-  ): BridgeOptions<ForwardedMessage> {
+  #bridgeOptions(link: BridgeSettings, dialect: Dialect, memory: BridgeMemory): BridgeOptions<ForwardedMessage> {
     const { broker, keeper, storeOf, now, checksInvariants } = this.#ports;
     const { name, peer, include, statics } = link;
     const reportsConsumers = peer === 'activemq';
@@ -145,7 +149,7 @@ export class Bridges {
       // The id of a Lockstep broker has no colon, so this id is unique in the network.
       peer: `${peer}:${name}`,
       link: name,
-      product,
+      dialect,
       reportsConsumers,
       fetches: link.duplex,
       drains: link.drains,
@@ -154,7 +158,7 @@ export class Bridges {
       // A broker that does not report its consumers is assumed to want all that the link includes.
       listed: reportsConsumers ? statics : [...new Set([...include, ...statics])],
       exchanges: (link.exchanges ?? []).map(({ pattern }) => pattern),
-      replies: { rabbitmq: replyQueuesOf(name), activemq: temporaryDestinationDemand, other: null }[product],
+      replies: dialect.replyPatternOf(name),
       memory,
       recorded: keeper.recordedFor(name),
       store: storeOf(name, link.localHost),

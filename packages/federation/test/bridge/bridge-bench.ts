@@ -1,8 +1,10 @@
 import { passAll } from '@lockstep/core';
 
 import { BridgeMemory } from '../../src/bridge/bridge-memory.ts';
-import type { BridgeAction, BridgeOptions, ConnectionAction, LocalStore } from '../../src/bridge/bridge-types.ts';
+import type { BridgeOptions } from '../../src/bridge/bridge-options.ts';
+import type { BridgeAction, ConnectionAction, LocalStore } from '../../src/bridge/bridge-types.ts';
 import { Bridge } from '../../src/bridge/bridge.ts';
+import { rabbitMq } from '../../src/bridge/dialects/rabbitmq.ts';
 import { bridgeWindowBytes } from '../../src/bridge/send/sent-messages.ts';
 import { Side } from '../link/link-bench.ts';
 import { BenchStore } from '../link/bench-store.ts';
@@ -71,7 +73,7 @@ export class BridgeBench {
       broker: 'paris',
       peer: 'stomp:far',
       link: 'l',
-      product: 'rabbitmq',
+      dialect: rabbitMq,
       reportsConsumers: false,
       fetches: true,
       listed: ['/queue/q'],

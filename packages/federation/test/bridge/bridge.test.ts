@@ -3,6 +3,9 @@ import t from 'tap';
 
 import type { BridgeAction } from '../../src/bridge/bridge-types.ts';
 import type { Mail } from '../link/bench-store.ts';
+import { activeMq } from '../../src/bridge/dialects/activemq.ts';
+import type { Dialect } from '../../src/bridge/dialects/dialect.ts';
+import { rabbitMq } from '../../src/bridge/dialects/rabbitmq.ts';
 import { BridgeBench, mail } from './bridge-bench.ts';
 
 const wanted = { credit: 10, durable: false, selectors: null };
@@ -59,7 +62,7 @@ t.test('the bridge fetches nothing for a paused queue', (t) => {
 });
 
 t.test('the bridge does not store a message again that ActiveMQ redelivers because an ACK was lost', (t) => {
-  const bench = new BridgeBench({ product: 'activemq' });
+  const bench = new BridgeBench({ dialect: activeMq });
   bench.near.demand.setDemand('/queue/q', wanted);
   bench.connect();
   bench.runUntilIdle();
@@ -141,7 +144,7 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
     [`"content-type" = 'text/plain'`, ''],
     ['priority > 4', ''],
   ] as const) {
-    const bench = new BridgeBench({ product: 'activemq' });
+    const bench = new BridgeBench({ dialect: activeMq });
     bench.near.demand.setDemand('/queue/q', { ...wanted, selectors: [selector] });
     bench.connect();
     bench.runUntilIdle();
@@ -151,7 +154,7 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
 });
 
 t.test('a message of a topic pattern with an unknown destination is dropped, and reported for a minute', (t) => {
-  const bench = new BridgeBench({ product: 'activemq', reportsConsumers: true, listed: [] });
+  const bench = new BridgeBench({ dialect: activeMq, reportsConsumers: true, listed: [] });
   bench.near.demand.setDemand('/topic/trips.>.late', { credit: null, durable: false, selectors: null });
   bench.connect();
   bench.runUntilIdle();
@@ -179,8 +182,8 @@ t.test('a message of a topic pattern with an unknown destination is dropped, and
 });
 
 t.test('only a message whose id ActiveMQ has assigned gets a `fetchedId`', (t) => {
-  const fetchedIds = (product: 'activemq' | 'rabbitmq', id: string): readonly unknown[] => {
-    const bench = new BridgeBench({ product, listed: [], drains: ['/queue/q'] });
+  const fetchedIds = (dialect: Dialect, id: string): readonly unknown[] => {
+    const bench = new BridgeBench({ dialect, listed: [], drains: ['/queue/q'] });
     bench.connect();
     bench.runUntilIdle();
     const digests = { contentDigest: '', digest: 'hash' };
@@ -194,8 +197,8 @@ t.test('only a message whose id ActiveMQ has assigned gets a `fetchedId`', (t) =
     );
   };
   const id = 'ID:mq-46861-1799415919489-6:11:-1:1:2';
-  t.strictSame(fetchedIds('activemq', id), ['hash']);
-  t.strictSame(fetchedIds('activemq', 'order'), [undefined], 'a JMS property has replaced the id');
-  t.strictSame(fetchedIds('rabbitmq', id), [undefined]);
+  t.strictSame(fetchedIds(activeMq, id), ['hash']);
+  t.strictSame(fetchedIds(activeMq, 'order'), [undefined], 'a JMS property has replaced the id');
+  t.strictSame(fetchedIds(rabbitMq, id), [undefined]);
   t.end();
 });

@@ -1,5 +1,6 @@
 import t from 'tap';
 
+import { activeMq } from '../../src/bridge/dialects/activemq.ts';
 import { BridgeBench, ids, mail } from './bridge-bench.ts';
 
 const wanted = { credit: null, durable: false, selectors: null };
@@ -7,7 +8,7 @@ const queues = ['/queue/q.a', '/queue/q.b', '/queue/q.c'];
 
 /** A link to an ActiveMQ, with a prefetch of 5. */
 function linked(demand: readonly string[], drains: readonly string[] = []): BridgeBench {
-  const bench = new BridgeBench({ product: 'activemq', reportsConsumers: true, listed: [], drains });
+  const bench = new BridgeBench({ dialect: activeMq, reportsConsumers: true, listed: [], drains });
   for (const name of demand) bench.near.demand.setDemand(name, wanted);
   bench.connect();
   bench.bridge!.handleLinkMessage({ type: 'grant', limits: demand.map((name) => [name, 1000]) }, 0, []);

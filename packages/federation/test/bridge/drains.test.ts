@@ -1,7 +1,8 @@
 import t from 'tap';
 
-import type { BridgeOptions } from '../../src/bridge/bridge-types.ts';
+import type { BridgeOptions } from '../../src/bridge/bridge-options.ts';
 import type { Mail } from '../link/bench-store.ts';
+import { activeMq } from '../../src/bridge/dialects/activemq.ts';
 import { BridgeBench, ids, mail } from './bridge-bench.ts';
 
 const wanted = { credit: 10, durable: false, selectors: null };
@@ -128,7 +129,7 @@ t.test('the connection of a full queue with large messages is not read, and that
 });
 
 t.test('a full queue does not hold up the other queues of a pattern at ActiveMQ', (t) => {
-  const bench = draining(ids(20), { drains: ['/queue/>'], product: 'activemq' });
+  const bench = draining(ids(20), { drains: ['/queue/>'], dialect: activeMq });
   bench.messagesMax.set('/queue/q', 3);
   for (const id of ids(20)) bench.remote.put(mail(id, '/queue/other'));
   bench.connect();

@@ -1,6 +1,8 @@
 import { SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
+import { activeMq } from '../../src/bridge/dialects/activemq.ts';
+import { rabbitMq } from '../../src/bridge/dialects/rabbitmq.ts';
 import { BridgeBench, mail } from './bridge-bench.ts';
 
 const seeds = 500;
@@ -9,7 +11,7 @@ const wanted = { credit: 10, durable: false, selectors: null };
 /** Sends messages on both sides, while connections break at any point and consumers here come and go. */
 function run(seed: number): { readonly sent: readonly string[]; readonly found: readonly string[]; cuts: number } {
   const random = new SimRandom(seed);
-  const bench = new BridgeBench({ product: random.below(3) === 0 ? 'activemq' : 'rabbitmq' });
+  const bench = new BridgeBench({ dialect: random.below(3) === 0 ? activeMq : rabbitMq });
   const sent: string[] = [];
   const limit = random.below(4);
   let cuts = 0;

@@ -2,12 +2,15 @@ import t from 'tap';
 
 import type { BridgeAction } from '../../src/bridge/bridge-types.ts';
 import type { Mail } from '../link/bench-store.ts';
+import { activeMq } from '../../src/bridge/dialects/activemq.ts';
+import type { Dialect } from '../../src/bridge/dialects/dialect.ts';
+import { rabbitMq } from '../../src/bridge/dialects/rabbitmq.ts';
 import { BridgeBench, ids, mail } from './bridge-bench.ts';
 
 const minute = 60_000;
 
-function connected(product: 'rabbitmq' | 'activemq' = 'rabbitmq', listed = ['/queue/q', '/queue/other']): BridgeBench {
-  const bench = new BridgeBench({ product, fetches: false, listed, prefetch: 100 });
+function connected(dialect: Dialect = rabbitMq, listed = ['/queue/q', '/queue/other']): BridgeBench {
+  const bench = new BridgeBench({ dialect, fetches: false, listed, prefetch: 100 });
   bench.connect();
   bench.runUntilIdle();
   return bench;
@@ -31,13 +34,13 @@ t.test('a full queue that ends connections keeps its messages here in order, and
   t.end();
 });
 
-for (const product of ['rabbitmq', 'activemq'] as const) {
+for (const [product, dialect] of Object.entries({ rabbitmq: rabbitMq, activemq: activeMq })) {
   for (const [what, culprits] of [
     ['too large', ['a:6000000', 'b:5000000']],
     ['refused for its content', ['a', 'b']],
   ] as const) {
     t.test(`${product}: a message that is ${what} stays in its queue, and the others pass`, (t) => {
-      const bench = connected(product);
+      const bench = connected(dialect);
       const { remote } = bench;
       remote.isDeadly = ({ id }) => /^[ab]/.test(id);
       bench.send('/queue/q', [...culprits, ...ids(20)]);
@@ -54,7 +57,7 @@ for (const product of ['rabbitmq', 'activemq'] as const) {
   }
 
   t.test(`${product}: a blocked queue does not hold up another, and gets each message once`, (t) => {
-    const bench = connected(product);
+    const bench = connected(dialect);
     bench.remote.blocks = ({ id }) => id === 'm5';
     bench.send('/queue/q', ids(200));
     bench.wait(1000);
@@ -120,7 +123,7 @@ t.test('messages that were confirmed behind an unconfirmed one are not repeated 
 
 t.test('many destinations take turns on a few connections, which close when they are idle', (t) => {
   const queues = ids(50, '/queue/');
-  const bench = connected('rabbitmq', [...queues]);
+  const bench = connected(rabbitMq, [...queues]);
   for (const queue of queues) bench.send(queue, ids(2));
   bench.runUntilIdle();
   t.same(
@@ -134,7 +137,7 @@ t.test('many destinations take turns on a few connections, which close when they
 });
 
 t.test('ActiveMQ gets messages in transactions, in order', (t) => {
-  const bench = connected('activemq');
+  const bench = connected(activeMq);
   bench.send('/queue/q', ids(250));
   bench.runUntilIdle();
   t.same([bench.remote.stored('/queue/q'), bench.stored()], [ids(250), []]);
@@ -143,7 +146,7 @@ t.test('ActiveMQ gets messages in transactions, in order', (t) => {
 });
 
 t.test('a transaction that ActiveMQ has no memory for is rolled back, and smaller ones follow', (t) => {
-  const bench = connected('activemq');
+  const bench = connected(activeMq);
   bench.remote.transactionMax = 20;
   bench.send('/queue/q', ids(250));
   bench.wait(minute);
@@ -154,7 +157,7 @@ t.test('a transaction that ActiveMQ has no memory for is rolled back, and smalle
 t.test('no message is lost when the link breaks, or ActiveMQ drops messages, at any step of a transaction', (t) => {
   for (const fault of ['cut', 'forbidden']) {
     for (let steps = 0; steps < 40; steps++) {
-      const bench = connected('activemq');
+      const bench = connected(activeMq);
       bench.send('/queue/q', ids(20));
       bench.turn();
       for (let step = 0; step < steps; step++) if (!bench.deliverAction()) bench.deliverEvent();

@@ -5,11 +5,12 @@ import { allConsumerAdvisories, WakeTimer } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import type { LinkMessage } from '../../protocol/messages.ts';
-import type { BridgeAction, DurableSubscription, RemoteEvent } from '../bridge-types.ts';
+import type { BridgeAction, ConnectionAction, DurableSubscription, RemoteEvent } from '../bridge-types.ts';
 import type { Bridge } from '../bridge.ts';
 import { ActiveMqReplies } from '../dialects/activemq-replies.ts';
 import type { ActiveMqRepliesPorts } from '../dialects/activemq-replies.ts';
-import { disconnect, RemoteConnection } from './remote-connection.ts';
+import { disconnect, requestReceipt } from './client-frames.ts';
+import { RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
 
 /** Names the empty transaction whose receipt shows that ActiveMQ has survived the subscription to its advisories. */
@@ -18,9 +19,9 @@ const probe = 'advisories';
 const missingXStream =
   'at the subscription to its advisories; if this repeats, ActiveMQ probably lacks XStream: add `xstream.jar` and `jettison.jar` to its `lib` directory (Debian: libxstream-java, libjettison-java), and restart it';
 
-export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'replies'> {
-  /** null: the remote broker is not ActiveMQ. */
-  readonly replies: Pick<ActiveMqRepliesPorts, 'peer' | 'receives' | 'converts'> | null;
+export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'activeMqReplies'> {
+  /** For the `ActiveMqReplies`, whose connections end with this object. */
+  readonly replyOptions: Pick<ActiveMqRepliesPorts, 'peer' | 'receives' | 'converts'>;
   /** Performs the action `keepTopics`. `setRecorded` brings the result. */
   readonly keepTopics: (topics: readonly string[]) => void;
 }
@@ -76,17 +77,15 @@ export class BridgeConnection {
   ) {
     this.#first = first;
     this.#bridge = bridge;
-    const replies =
-      ports.replies &&
-      new ActiveMqReplies({
-        ...ports.replies,
-        clock: ports.clock,
-        codec: ports.codec,
-        // The bridge does not know these connections, so they need no number.
-        connect: (report) => new RemoteConnection(0, this.#ports, report),
-        report: (event) => this.#handleEvent(event),
-      });
-    this.#ports = { ...ports, replies };
+    const activeMqReplies = new ActiveMqReplies({
+      ...ports.replyOptions,
+      clock: ports.clock,
+      codec: ports.codec,
+      // The bridge does not know these connections, so they need no number.
+      connect: (report) => new RemoteConnection(0, this.#ports, report),
+      report: (event) => this.#handleEvent(event),
+    });
+    this.#ports = { ...ports, activeMqReplies };
     this.#events = events;
     this.#timer = new WakeTimer(ports.clock, () => this.#scheduleTurn());
     first.listen({
@@ -166,18 +165,21 @@ export class BridgeConnection {
       if (action.type === 'toLink') this.#messagesForLink.push(action.message);
       else if (action.type === 'subscribeToAdvisories') this.#subscribeToAdvisories();
       else if (action.type === 'keepTopics') this.#ports.keepTopics(action.topics);
-      else if (action.type === 'acknowledgeReply') this.#ports.replies?.acknowledge(action.delivery);
-      else {
-        const id = action.connection;
-        // Only these actions can be the first of a connection. Any other one for an unknown number is for a closed
-        // connection.
-        if (!this.#others.has(id) && ['send', 'begin', 'subscribe'].includes(action.type)) {
-          const clientId = action.type === 'subscribe' ? action.subscription.durableName : undefined;
-          this.#others.set(id, new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event), clientId));
-        }
-        this.#others.get(id)?.perform(action);
-      }
+      else if (action.type === 'acknowledgeReply') this.#ports.activeMqReplies.acknowledge(action.delivery);
+      else this.#connectionFor(action)?.perform(action);
     }
+  }
+
+  /** Opens the connection at its first action. undefined: the connection is closed already. */
+  #connectionFor(action: ConnectionAction<ForwardedMessage>): RemoteConnection | undefined {
+    const id = action.connection;
+    const known = this.#others.get(id);
+    // Only these actions can be the first of a connection.
+    if (known !== undefined || !['send', 'begin', 'subscribe'].includes(action.type)) return known;
+    const clientId = action.type === 'subscribe' ? action.subscription.durableName : undefined;
+    const opened = new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event), clientId);
+    this.#others.set(id, opened);
+    return opened;
   }
 
   #subscribeToAdvisories(): void {
@@ -188,13 +190,9 @@ export class BridgeConnection {
       // Makes ActiveMQ write the advisories as JSON, for which it needs the library XStream.
       ['transformation', 'jms-advisory-json'],
     ]);
-    // An empty transaction requests the receipt. If the SUBSCRIBE requested it, ActiveMQ would start the deliveries in
-    // a second step, which does not work for a pattern (see `RemoteConnection.#subscribe`).
-    this.#first.write('BEGIN', [['transaction', probe]]);
-    this.#first.write('ABORT', [
-      ['transaction', probe],
-      ['receipt', probe],
-    ]);
+    // If the SUBSCRIBE requested the receipt, ActiveMQ would start the deliveries in a second step, which does not work
+    // for a pattern.
+    requestReceipt(this.#first, probe, probe);
     this.#isProbing = true;
   }
 
@@ -211,6 +209,6 @@ export class BridgeConnection {
     this.#timer.cancel();
     this.#bridge.end(isRequested, this.#ports.clock.monotonicMs());
     for (const connection of this.#others.values()) connection.end();
-    this.#ports.replies?.end();
+    this.#ports.activeMqReplies.end();
   }
 }

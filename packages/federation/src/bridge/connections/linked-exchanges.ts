@@ -24,8 +24,9 @@ export class LinkedExchanges {
 
   /** Returns the address to which a message of the topic is sent; null: no included exchange has this topic. */
   addressOf(topic: string): string | null {
-    const linked = this.#patterns.find(([pattern]) => pattern.covers(topic))?.[1];
-    return linked === undefined ? null : addressOfTopic(linked.exchange, topic);
+    for (const [pattern, { exchange }] of this.#patterns)
+      if (pattern.covers(topic)) return addressOfTopic(exchange, topic);
+    return null;
   }
 }
 

@@ -1,12 +1,12 @@
 import { parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 import type { KeptSubscription } from '@lockstep/core';
-import { formatAddress, toRabbitAddress } from '@lockstep/kernel';
+import { formatAddress } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
-import { productOf } from '../bridge-settings.ts';
 import type { BridgeSettings } from '../bridge-settings.ts';
-import { disconnect, remoteDurableHeaders } from '../connections/remote-connection.ts';
+import { disconnect } from '../connections/client-frames.ts';
+import { chooseDialect } from '../dialects/choose-dialect.ts';
 import type { Deletion } from './subscription-keeper.ts';
 
 const timeoutMs = 30_000;
@@ -48,24 +48,17 @@ export async function deleteSubscription<Link extends BridgeSettings>(
   return { goneAt, error: refusal ?? failure, isRefused: refusal !== null };
 }
 
+/** Deletes the subscription at one broker, and ends the connection. Resolves with the error; null: it is gone. */
 function unsubscribe(
   client: ClientConnection,
   link: BridgeSettings,
-  { name, topic }: KeptSubscription,
+  subscription: KeptSubscription,
   clock: Clock,
 ): Promise<string | null> {
-  const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
-  const isRabbit = productOf(link, remote) === 'rabbitmq';
-  const headers = [['id', name] as const, ...remoteDurableHeaders(name, isRabbit)];
-  // RabbitMQ deletes only a subscription of this connection. ActiveMQ deletes only one that has no consumer.
-  if (isRabbit)
-    client.write('SUBSCRIBE', [
-      ...headers,
-      ['destination', toRabbitAddress(topic)],
-      ['ack', 'client'],
-      ['prefetch-count', '1'],
-    ]);
-  client.write('UNSUBSCRIBE', [...headers, ['receipt', name]]);
+  const { name } = subscription;
+  const dialect = chooseDialect(client, link.peer);
+  dialect.prepareDeletion(client, subscription);
+  client.write('UNSUBSCRIBE', [['id', name], ...dialect.durableHeaders(name), ['receipt', name]]);
   return new Promise((resolve) => {
     const timer = clock.setTimer(timeoutMs, () => end('it does not answer'));
     const end = (error: string | null): void => {

@@ -1,15 +1,15 @@
-import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, LinkFilter } from '@lockstep/core';
 import { destinationName, homeBrokerOf, isTemporary, RecentMap } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../../demand/network-demand.ts';
 import { LinkCredit } from '../../protocol/link-credit.ts';
 import type { LinkMessage } from '../../protocol/messages.ts';
 import { recentIdsMax } from '../bridge-memory.ts';
+import type { BridgeOptions } from '../bridge-options.ts';
 import type {
   BridgeAction,
   BridgedMessage,
   BridgeObstacle,
-  BridgeOptions,
   ConnectionFault,
   RemoteDelivery,
   RemoteEvent,
@@ -30,14 +30,10 @@ const reportedMs = 60_000;
 const unknownBodiesMs = 600_000;
 const unknownBodyDestinationsMax = 100;
 /**
- * At an ActiveMQ, an ordinary subscription continues this long beside its durable successor, so that the messages on
- * their way arrive. RabbitMQ has no message ids by which the link could drop the second copies.
+ * An ordinary subscription continues this long beside its durable successor, so that the messages on their way arrive.
+ * That needs stable message ids, by which the bridge drops the second copies.
  */
 const overlapMs = 1000;
-/** ActiveMQ's error for a second connection with the same `client-id`. */
-const nameInUse = /already connected/;
-/** The form of ActiveMQ's own message ids. Any other id is the sender's choice, and equal messages may share it. */
-const uniqueId = /^ID:.+(?::-?\d+){3}$/;
 
 type FetchMessage<M> = Extract<
   LinkMessage<M>,
@@ -69,7 +65,7 @@ export class RemoteFetches<M extends BridgedMessage> {
   /** Passes the queues of `drains`, whose messages need no credit; null: there are none. */
   readonly #drained: LinkFilter | null;
   readonly #topicNumbers: TopicNumbers;
-  /** The transferred messages of ActiveMQ's topics, each with its `#sourceOf`. Subscriptions can overlap. */
+  /** The transferred topic messages that have stable ids, each with its `#sourceOf`. Subscriptions can overlap. */
   readonly #topicTransfers = new RecentMap<string, string>(recentIdsMax);
   /** The last failure of a reply address; null: there was none. */
   #replyFailure: { readonly cause: string; readonly atMs: number } | null = null;
@@ -85,17 +81,16 @@ export class RemoteFetches<M extends BridgedMessage> {
   #updateMs = 0;
 
   constructor(options: BridgeOptions<M>, localDemand: LocalDemandView, nextConnection: () => number) {
-    const { peer, link, openedMs, drains, memory, store, recorded } = options;
-    const isActiveMq = options.product === 'activemq';
+    const { peer, link, dialect, openedMs, drains, memory, store, recorded } = options;
     this.#options = options;
     this.#localDemand = localDemand;
     this.#fetchedMessages = new FetchedMessages(peer, link, openedMs);
     this.#drained = drains.length === 0 ? null : new LinkFilter({ include: drains, exclude: [] });
     this.#topicNumbers = new TopicNumbers(openedMs);
-    this.#durableTopics = new DurableTopics({ recorded, overlapMs: isActiveMq ? overlapMs : 0 });
+    this.#durableTopics = new DurableTopics({ recorded, overlapMs: dialect.hasStableIds ? overlapMs : 0 });
     this.#browser = new QueueBrowser(memory.unconvertible, nextConnection);
     const common = {
-      returnsOnUnsubscribe: isActiveMq,
+      dialect,
       store,
       nextConnection,
       transfer: this.#transfer.bind(this),
@@ -241,7 +236,7 @@ export class RemoteFetches<M extends BridgedMessage> {
    * queue replaces a subscription of the same name.
    */
   #update(nowMs: number, out: BridgeAction<M>[]): void {
-    const { prefetch, product, drains, reportsConsumers } = this.#options;
+    const { prefetch, dialect, drains, reportsConsumers } = this.#options;
     this.#updateDurable(out);
     this.#updateMs = this.#durableTopics.nextMs(nowMs);
     const converts = (name: string): boolean =>
@@ -253,8 +248,7 @@ export class RemoteFetches<M extends BridgedMessage> {
       if (isTopic && !this.#durableTopics.needsOrdinary(name, this.#ordinaryNames.has(name), nowMs)) continue;
       const credit = isTopic ? Infinity : this.#localDemand.creditFor(name);
       wanted.set(name, {
-        // RabbitMQ has no selectors.
-        selector: product === 'rabbitmq' ? null : this.#localDemand.selectorFor(name),
+        selector: dialect.hasSelectors ? this.#localDemand.selectorFor(name) : null,
         prefetch: Math.max(1, Math.min(prefetch, credit)),
         isShared: reportsConsumers,
         converts: converts(name),
@@ -268,11 +262,11 @@ export class RemoteFetches<M extends BridgedMessage> {
 
   /** Does nothing while the demand is unknown, because all durable subscriptions would seem to be needless. */
   #updateDurable(out: BridgeAction<M>[]): void {
-    const { fetches, prefetch, product, exchanges } = this.#options;
+    const { fetches, prefetch, dialect, exchanges } = this.#options;
     if (fetches && !this.#localDemand.isComplete) return;
-    // STOMP cannot delete a durable subscription to an exchange, and has no common form for other products.
+    // STOMP cannot delete a durable subscription to an exchange.
     const canKeep = (topic: string): boolean =>
-      product !== 'other' && isTopicDemand(topic) && !exchanges.includes(topic);
+      dialect.hasDurableSubscriptions && isTopicDemand(topic) && !exchanges.includes(topic);
     const wanted = this.#wantedNames(this.#localDemand.durableTopics).filter(canKeep);
     // A subscription stays for any subscriber, who would otherwise miss its backlog.
     const mayStay = (topic: string): boolean =>
@@ -301,13 +295,12 @@ export class RemoteFetches<M extends BridgedMessage> {
 
   #handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#browser.handleClosed(connection, fault, nowMs);
-    const mayBeObject = this.#options.product === 'activemq' && fault === 'unknown';
+    const { dialect } = this.#options;
+    const mayBeObject = dialect.closesAtUnconvertible && fault === 'unknown';
     const queues = mayBeObject ? this.#ordinary.openOn(connection).filter(({ converts }) => converts) : [];
     for (const { destination } of queues) this.#browsedQueues.add(destination);
-    // Without a connection of its own, the topic can still use a shared one. But ActiveMQ refuses the name of a durable
-    // subscription only until it notices that the previous connection is dead.
-    const isUnreachable = this.#options.product === 'activemq' && fault === 'destination' && !nameInUse.test(reason);
-    const refused = isUnreachable ? this.#durable.openOn(connection) : [];
+    const isRefusal = fault === 'destination' && dialect.isDurableRefusal(reason);
+    const refused = isRefusal ? this.#durable.openOn(connection) : [];
     for (const { destination } of refused) this.#durableTopics.handleRefused(destination, reason);
     if (queues.length + refused.length > 0) this.#updateMs = 0;
     this.#ordinary.handleClosed(connection, reason, fault, nowMs);
@@ -324,7 +317,9 @@ export class RemoteFetches<M extends BridgedMessage> {
     const { converts, destination } = subscription;
     const isBrowsed = !converts && this.#browsedQueues.has(destination);
     // A message that names a false destination cannot be found.
-    const mayWait = isBrowsed && (!hasWildcard(destination) || mayComeFrom(destination, delivery.message.destination));
+    const mayWait =
+      isBrowsed &&
+      (!hasWildcard(destination) || this.#options.dialect.mayComeFrom(destination, delivery.message.destination));
     if (!mayWait || !this.#browser.hold(delivery)) this.#receive(delivery, false, nowMs, out);
   }
 
@@ -342,11 +337,11 @@ export class RemoteFetches<M extends BridgedMessage> {
   #receive(received: RemoteDelivery<M>, isUnconvertible: boolean, nowMs: number, out: BridgeAction<M>[]): void {
     const subscriptions = this.#subscriptionsOf(received.subscription);
     const { destination: subscribed, durableName } = subscriptions.findOpen(received.subscription)!;
-    const { broker, peer, memory, product } = this.#options;
+    const { broker, peer, memory, dialect } = this.#options;
     const { path } = received.message;
     // RabbitMQ's `destination` names the exchange and routing key of the publisher, not the queue.
     const destination = hasWildcard(subscribed) ? received.message.destination : subscribed;
-    if (product === 'activemq' && destination !== subscribed && !mayComeFrom(subscribed, destination))
+    if (destination !== subscribed && !dialect.mayComeFrom(subscribed, destination))
       return subscriptions.skipUnknown(received, nowMs, out);
     const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
     if (subscriptions.defers(delivery)) return;
@@ -380,7 +375,7 @@ export class RemoteFetches<M extends BridgedMessage> {
   #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
     // `memory.stored` lacks what an earlier master has stored, and what was stored as the link went down. The log
     // recognizes these messages by their `fetchedId`.
-    const hasId = this.#mayComeAgain(delivery) && uniqueId.test(delivery.id);
+    const hasId = this.#mayComeAgain(delivery) && this.#options.dialect.isUniqueId(delivery.id);
     const message = hasId ? { ...delivery.message, fetchedId: delivery.digest } : delivery.message;
     const { destination } = message;
     if (isTopicDemand(destination)) {
@@ -393,7 +388,7 @@ export class RemoteFetches<M extends BridgedMessage> {
         targets.length > 0 ? targets : [this.#options.broker],
       );
       this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
-      if (this.#options.product === 'activemq') this.#topicTransfers.set(idOf(delivery), this.#sourceOf(delivery));
+      if (this.#options.dialect.hasStableIds) this.#topicTransfers.set(idOf(delivery), this.#sourceOf(delivery));
       return true;
     }
     const creditKey =
@@ -407,11 +402,11 @@ export class RemoteFetches<M extends BridgedMessage> {
   }
 
   /**
-   * Whether the message is delivered again with the same id if its ACK is lost. Other products than ActiveMQ may give a
-   * later message that id. An ordinary subscription to a topic gets nothing again.
+   * Whether the message is delivered again with the same id if its ACK is lost. An ordinary subscription to a topic gets
+   * nothing again.
    */
   #mayComeAgain({ message, subscription }: RemoteDelivery<M>): boolean {
-    if (this.#options.product !== 'activemq') return false;
+    if (!this.#options.dialect.hasStableIds) return false;
     return !isTopicDemand(message.destination) || this.#durable.has(subscription);
   }
 
@@ -451,13 +446,4 @@ export class RemoteFetches<M extends BridgedMessage> {
 /** Includes the destination, because the remote broker gives the same id to copies of one message in several queues. */
 function idOf({ id, digest, message }: RemoteDelivery<BridgedMessage>): string {
   return `${message.destination} ${id} ${digest}`;
-}
-
-/**
- * Whether ActiveMQ delivers messages of this destination to a subscription with this pattern. If not, a JMS property
- * has replaced the header `destination`. ActiveMQ ignores the levels after a `>`.
- */
-function mayComeFrom(pattern: string, destination: string): boolean {
-  const effective = pattern.replace(/(?<=[./]>)\..*/s, '');
-  return !isComposite(destination) && DestinationPattern.parse(effective)?.covers(destination) === true;
 }

@@ -13,6 +13,7 @@ import type {
   RemoteDelivery,
   RemoteSubscription,
 } from '../bridge-types.ts';
+import type { Dialect } from '../dialects/dialect.ts';
 import { FailedSubscriptions } from './failed-subscriptions.ts';
 import { messageSize } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
@@ -80,11 +81,7 @@ interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
 }
 
 export interface RemoteSubscriptionsOptions<M> {
-  /**
-   * The remote broker is an ActiveMQ: UNSUBSCRIBE returns the unacknowledged messages, and no number of deliveries
-   * harms them. Other brokers take them back only when the connection ends.
-   */
-  readonly returnsOnUnsubscribe: boolean;
+  readonly dialect: Dialect;
   /**
    * This broker's limits. `countFree`: how many more messages a queue admits. `refusalOf`: why a message of some size
    * does not fit; null: it fits.
@@ -373,21 +370,21 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
    */
   #advance(subscription: Subscription<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { id, connection, held } = subscription;
-    const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
+    const { transfer, isDuplicate, dialect } = this.#options;
     if (subscription.state === 'open') {
       // The bridge stops reading a connection that holds too many bytes, which stops all destinations on that
       // connection. To end this soon, the held messages go to the link without waiting for credit. So does a message
       // whose deliveries the remote broker counts (`isCounted`).
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
       // At an ActiveMQ, subscriptions to topics can overlap.
-      if (returnsOnUnsubscribe && isTopicDemand(subscription.destination))
+      if (dialect.hasStableIds && isTopicDemand(subscription.destination))
         for (const delivery of held.discard(isDuplicate)) this.acknowledge(delivery, out);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
       if (this.#needsRenewal(subscription, nowMs)) this.#end(subscription, nowMs);
       else if (held.bytes === 0) this.#busy.delete(subscription);
     }
     if (held.inFlight > 0 || subscription.state === 'open' || subscription.state === 'closing') return;
-    if (subscription.state === 'ending' && (!returnsOnUnsubscribe || this.#isRetired(connection))) {
+    if (subscription.state === 'ending' && (!dialect.returnsOnUnsubscribe || this.#isRetired(connection))) {
       subscription.state = 'closing';
       if (this.#subscriptionsOn(connection).some(({ state }) => state !== 'closing')) return;
       this.#unread.delete(connection);
@@ -411,14 +408,14 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
    */
   #needsRenewal(subscription: Subscription<M>, nowMs: number): boolean {
     const { destination, prefetch, wanted, held } = subscription;
-    const { returnsOnUnsubscribe, memory, store } = this.#options;
+    const { dialect, memory, store } = this.#options;
     if (isTopicDemand(destination)) return false;
-    const mayGrow = returnsOnUnsubscribe ? prefetch < activeMqPrefetchMax : prefetch < wanted.prefetch;
+    const mayGrow = !dialect.mayLimitDeliveries ? prefetch < activeMqPrefetchMax : prefetch < wanted.prefetch;
     if (mayGrow && held.leftCount >= prefetch && held.countedCause === null) {
       this.#leftCounts.set(destination, held.leftCount * growth.factor);
       return true;
     }
-    if (returnsOnUnsubscribe) {
+    if (!dialect.mayLimitDeliveries) {
       const isShared = wanted.isShared || hasWildcard(destination);
       return isShared && [...held.full.values()].some(({ sinceMs }) => nowMs - sinceMs >= sharedFullMs);
     }
@@ -435,8 +432,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
    */
   #reducePrefetch(subscription: Subscription<M>, unreadable: string | null): void {
     const { destination, prefetch } = subscription;
-    const { memory, returnsOnUnsubscribe } = this.#options;
-    if (returnsOnUnsubscribe || isTopicDemand(destination)) return;
+    const { memory, dialect } = this.#options;
+    if (!dialect.mayLimitDeliveries || isTopicDemand(destination)) return;
     // With the prefetch 1, the unreadable message is the next one in the queue, so each new subscription would fail
     // too.
     if (unreadable !== null && prefetch === 1) memory.stopped.set(destination, unreadable);
@@ -481,7 +478,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const now = this.#wanted.get(destination);
     if (now === undefined || this.#selectorFor(destination, now) !== selector) return false;
     if (now.durableName !== wanted.durableName) return false;
-    return !this.#options.returnsOnUnsubscribe || now.prefetch < wanted.prefetch * 2;
+    return this.#options.dialect.mayLimitDeliveries || now.prefetch < wanted.prefetch * 2;
   }
 
   /** Leaves the full queues out of a pattern, because their messages would take up its whole prefetch. */
@@ -519,8 +516,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   #subscribe(destination: string, wanted: WantedSubscription, out: BridgeAction<M>[]): void {
-    const { memory, store, returnsOnUnsubscribe, nextConnection } = this.#options;
-    const isPattern = returnsOnUnsubscribe && hasWildcard(destination);
+    const { memory, store, dialect, nextConnection } = this.#options;
+    const isPattern = dialect.acceptsOneAckForCopies && hasWildcard(destination);
     // A topic pattern at an ActiveMQ uses no ACKs. ActiveMQ accepts only one ACK for all copies of a message, so the
     // other copies would keep their places in the prefetch for ever. A durable one needs ACKs, and treats copies as a
     // queue pattern does.
@@ -538,8 +535,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     let { prefetch } = wanted;
     // Further deliveries do no harm at an ActiveMQ, so only other brokers get a prefetch that is limited to the room.
     const left = this.#leftCounts.get(destination) ?? 0;
-    if (returnsOnUnsubscribe) {
-      this.#connections.set(key, connection);
+    if (dialect.returnsOnUnsubscribe) this.#connections.set(key, connection);
+    if (!dialect.mayLimitDeliveries) {
       prefetch += Math.min(left, activeMqPrefetchMax);
     } else {
       const room = Math.min(memory.prefetch.get(destination) ?? Infinity, store.countFree(destination));

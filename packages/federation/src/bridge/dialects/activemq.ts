@@ -1,0 +1,106 @@
+import { DestinationPattern, isComposite } from '@lockstep/core';
+import { isDeletedTemporaryError, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import { encodeUtf8, joinKept } from '@lockstep/stomp-server/codec';
+import type { Frame } from '@lockstep/stomp-server/codec';
+
+import type { MessageContent, RelayCodec } from '../connections/relay-codec.ts';
+import { ActiveMqParser } from './activemq-parser.ts';
+import type { Dialect, FetchedContent, Translator, TranslatorPorts } from './dialect.ts';
+
+/** The form of ActiveMQ's own message ids. Any other id is the sender's choice, and equal messages may share it. */
+const uniqueId = /^ID:.+(?::-?\d+){3}$/;
+/** The end of the id of a message that ActiveMQ has got over STOMP, whose session has the number -1. */
+const idOfStompSender = /:-1:\d+:\d+$/;
+/** The error for a second connection with the same `client-id`. */
+const nameInUse = /already connected/;
+/** Marks a message of which ActiveMQ may have left out the body. Headers that begin with `lockstep-` would not cross a link. */
+const unknownBodyLine = encodeUtf8('x-lockstep-body:unknown\n');
+/** The random bytes in the mark of a connection, by which `ActiveMqParser` recognizes the start of a frame. */
+const markBytes = 12;
+
+/**
+ * ActiveMQ Classic. Queues and topics have the same names there as here, and `ActiveMqReplies` translates temporary
+ * destinations. A sender's JMS properties replace the headers of the same name in a MESSAGE, so the bridge cannot rely
+ * on `destination`, `message-id` or `content-length` alone.
+ */
+export const activeMq: Dialect = {
+  // ActiveMQ writes to its disk before each receipt.
+  prefersTransactions: true,
+  hasSelectors: true,
+  hasDurableSubscriptions: true,
+  returnsOnUnsubscribe: true,
+  mayLimitDeliveries: false,
+  hasStableIds: true,
+  acceptsOneAckForCopies: true,
+  // It does so at an object whose class it does not have or trust.
+  closesAtUnconvertible: true,
+  namesReceiptInErrors: true,
+
+  replyPatternOf: () => temporaryDestinationDemand,
+  isUniqueId: (id) => uniqueId.test(id),
+  mayComeFrom(pattern, destination) {
+    // ActiveMQ ignores the levels after a `>`.
+    const effective = pattern.replace(/(?<=[./]>)\..*/s, '');
+    return !isComposite(destination) && DestinationPattern.parse(effective)?.covers(destination) === true;
+  },
+  // Without a connection of its own, the topic can still use a shared one. But ActiveMQ refuses the name of a durable
+  // subscription only until it notices that the previous connection is dead.
+  isDurableRefusal: (reason) => !nameInUse.test(reason),
+  isRequesterGone: (error) => isDeletedTemporaryError(error.header('message') ?? ''),
+  // ActiveMQ also needs the name as the connection's `client-id`.
+  durableHeaders: (name) => [['activemq.subscriptionName', name]],
+  // ActiveMQ deletes only a subscription that has no consumer.
+  prepareDeletion() {},
+  createTranslator,
+};
+
+function createTranslator({ clock, random, codec, mayReach, activeMqReplies }: TranslatorPorts): Translator {
+  const mark = `.${random.bytes(markBytes).toBase64({ alphabet: 'base64url' })}`;
+  const localReplyTo = (replyTo: string): string => activeMqReplies.localReplyTo(replyTo);
+  return {
+    mark,
+    installParser: (client, requestFrame) => client.replaceParser(new ActiveMqParser(mark, requestFrame)),
+    addressOf: (destination) => destination,
+    prepareSend(message, onReady) {
+      const replyTo = codec.replyToOf(message);
+      return replyTo === null || !isTemporary(replyTo) || activeMqReplies.prepare(replyTo, onReady);
+    },
+    send(client, message, head) {
+      const replyTo = codec.replyToOf(message);
+      codec.sendRelayedMessage(client, message, {
+        rabbitReplyTo: null,
+        replyAddress: replyTo === null ? null : activeMqReplies.addressOf(replyTo),
+        ...head,
+        // A reply goes to its requester's temporary destination.
+        destination: activeMqReplies.remoteNameOf(head.destination) ?? head.destination,
+      });
+    },
+    read: (frame) =>
+      inspect(frame, codec.readRelayedMessage(frame, clock.wallMs(), null, mayReach, localReplyTo), codec),
+    learnFromError: () => 'unknown',
+  };
+}
+
+/** Finds out whether the message may have lost its body, and makes the digests that complete its id. */
+function inspect(frame: Frame, content: MessageContent, codec: RelayCodec): FetchedContent {
+  // ActiveMQ gives only a bytes message a `content-length`.
+  const lacksBody = frame.body.length === 0 && !frame.hasContentLength;
+  const isBodyUnknown = lacksBody && mayBeStructured(frame);
+  return {
+    content: isBodyUnknown ? { ...content, headerBlock: joinKept([content.headerBlock, unknownBodyLine]) } : content,
+    contentDigest: `${frame.header('timestamp') ?? ''} ${codec.crc32(frame.body)}`,
+    digest: codec.fetchedDuplicateKey(frame, content.headerBlock),
+    lacksBody,
+    isBodyUnknown,
+    isCopy: frame.header('original-destination') !== undefined,
+  };
+}
+
+/**
+ * Whether a MESSAGE without a body may stand for a map, an object or a stream. ActiveMQ writes the same frame for these
+ * as for a JMS message that has no body. A STOMP sender can make them only with a `transformation`.
+ */
+function mayBeStructured(frame: Frame): boolean {
+  const isTransformed = /^jms-(?:map|object)-/.test(frame.header('transformation') ?? '');
+  return isTransformed || !idOfStompSender.test(frame.header('message-id') ?? '');
+}

@@ -1,0 +1,107 @@
+/*
+ * What differs between the products that a bridge can reach. STOMP defines the frames, but leaves addresses, durable
+ * subscriptions, redeliveries and the meaning of errors to each broker. There are three dialects: `activeMq`, `rabbitMq`
+ * and `plainStomp`. Only `chooseDialect` knows which product has answered. All other code asks the dialect.
+ */
+import type { ClientConnection, HeaderList } from '@lockstep/client/connection';
+import type { Clock, Random } from '@lockstep/kernel';
+import type { Frame } from '@lockstep/stomp-server/codec';
+
+import type { ConnectionFault, DurableSubscription, RemoteDelivery } from '../bridge-types.ts';
+import type { MessageContent, RelayCodec, SendHead } from '../connections/relay-codec.ts';
+import type { ActiveMqReplies } from './activemq-replies.ts';
+import type { RabbitQueues } from './rabbit-queues.ts';
+
+/** The facts about one product. A dialect has no state; that of a connection is in its `Translator`. */
+export interface Dialect {
+  /** Several SENDs in a transaction are faster than the same SENDs with a receipt each. */
+  readonly prefersTransactions: boolean;
+  /** A SUBSCRIBE may have a selector. */
+  readonly hasSelectors: boolean;
+  /** The bridge can make and delete durable subscriptions. */
+  readonly hasDurableSubscriptions: boolean;
+  /**
+   * UNSUBSCRIBE returns the unacknowledged messages to their queue, so a connection can outlive its subscriptions.
+   * Otherwise only the end of the connection returns them.
+   */
+  readonly returnsOnUnsubscribe: boolean;
+  /** The broker may count the deliveries of a message, and drop it after too many. */
+  readonly mayLimitDeliveries: boolean;
+  /**
+   * A message has the same id in each delivery and for each subscription, so the bridge can recognize a repetition.
+   * Otherwise a later message may get the id of an earlier one.
+   */
+  readonly hasStableIds: boolean;
+  /**
+   * A subscription to a pattern gets a copy of a message for each destination that it was sent to, and the broker
+   * accepts only one ACK for all of them.
+   */
+  readonly acceptsOneAckForCopies: boolean;
+  /** The broker ends the connection of a subscription that `converts` when it cannot convert a message. */
+  readonly closesAtUnconvertible: boolean;
+  /** An ERROR names the receipt of the frame that has caused it. */
+  readonly namesReceiptInErrors: boolean;
+
+  /** The pattern of the destinations here that stand for the broker's reply destinations; null: it has none. */
+  replyPatternOf(link: string): string | null;
+  /** Whether a message with this id can be told from all other messages, even from those with the same content. */
+  isUniqueId(id: string): boolean;
+  /** Whether a subscription to the pattern can get messages of this destination. If not, the sender has replaced it. */
+  mayComeFrom(pattern: string, destination: string): boolean;
+  /**
+   * Whether a durable subscription counts as refused if its connection has failed with the fault `destination` and this
+   * reason. An ordinary subscription then serves its topic.
+   */
+  isDurableRefusal(reason: string): boolean;
+  /** Whether the ERROR says that the destination of a reply is gone. The connection then continues. */
+  isRequesterGone(error: Frame): boolean;
+  /** The headers that name a durable subscription in SUBSCRIBE, and delete it in UNSUBSCRIBE. */
+  durableHeaders(name: string): HeaderList;
+  /** Writes the frames that must precede the UNSUBSCRIBE which deletes the subscription. Its id is the name. */
+  prepareDeletion(client: ClientConnection, subscription: DurableSubscription): void;
+  /** Call it once for each connection. */
+  createTranslator(ports: TranslatorPorts): Translator;
+}
+
+/** Translates the addresses, headers and errors of one connection. */
+export interface Translator {
+  /** The suffix for the ids of the connection's subscriptions and receipts. It may be empty. */
+  readonly mark: string;
+  /**
+   * Gives a connection that has just logged in the product's own parser, if it needs one. `requestFrame` makes the
+   * broker send a frame that contains `mark`.
+   */
+  installParser(client: ClientConnection, requestFrame: () => void): void;
+  /** The broker's address for a destination of this broker. It stays the same while the connection lasts. */
+  addressOf(destination: string): string;
+  /** Whether the message can be sent now. If not, `onReady` follows, and the caller asks again. */
+  prepareSend(message: MessageContent, onReady: () => void): boolean;
+  /** Writes the SEND. */
+  send(client: ClientConnection, message: MessageContent, head: SendHead): void;
+  /** Reads a MESSAGE. */
+  read(frame: Frame): FetchedContent;
+  /** Returns the cause of an ERROR that ends the connection. Later connections may get other addresses as a result. */
+  learnFromError(reason: string): ConnectionFault;
+}
+
+/** The parts of a `RemoteDelivery` that depend on the product. */
+export interface FetchedContent extends Pick<
+  RemoteDelivery<unknown>,
+  'contentDigest' | 'digest' | 'lacksBody' | 'isBodyUnknown' | 'isCopy'
+> {
+  readonly content: MessageContent;
+}
+
+/** What all connections of a link share. */
+export interface TranslatorPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly codec: RelayCodec;
+  /** The destinations that the link's configuration names. */
+  readonly listed: readonly string[];
+  /** Whether to believe that a fetched dead letter was first sent to this destination. */
+  readonly mayReach: (destination: string) => boolean;
+  /** The state that two of the dialects keep beyond one connection. It does nothing unless its dialect calls it. */
+  readonly rabbitQueues: RabbitQueues;
+  readonly activeMqReplies: ActiveMqReplies;
+}
