@@ -120,6 +120,11 @@ export class LocalDemandView {
   }
 }
 
+/** Whether the name or pattern includes all that `other` stands for. */
+export function coversName(name: string, other: string): boolean {
+  return name === other || (hasWildcard(name) && DestinationPattern.parse(name)?.covers(other) === true);
+}
+
 /** Removes the names that another pattern covers. Subscribing to both would deliver a topic's messages twice. */
 export function removeCovered(names: readonly string[]): readonly string[] {
   const all = [...new Set(names)];

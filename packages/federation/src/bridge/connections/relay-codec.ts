@@ -32,8 +32,8 @@ interface ReplyToOptions {
  */
 export interface RelayCodec {
   /**
-   * Reads a MESSAGE. `rabbitReplyTo` marks the headers as RabbitMQ's. Both it and `activeMqReplyTo` translate `reply-to`
-   * to a destination here. `mayReach`: whether to believe a dead letter's original destination.
+   * Reads a MESSAGE. `rabbitReplyTo` marks the headers as RabbitMQ's. Both it and `activeMqReplyTo` translate
+   * `reply-to` to a destination here. `mayReach`: whether to believe a dead letter's original destination.
    */
   readonly readRelayedMessage: (
     frame: Frame,

@@ -271,7 +271,8 @@ export class RemoteConnection {
 
   /**
    * Every product gets the headers of both ActiveMQ and RabbitMQ for prefetch and priority, and ignores those that it
-   * does not know. `prefetch`: the most unacknowledged messages. `acknowledges` false: the remote broker expects no ACKs.
+   * does not know. `prefetch`: the most unacknowledged messages. `acknowledges` false: the remote broker expects no
+   * ACKs.
    */
   #subscribe(
     client: ClientConnection,

@@ -28,6 +28,7 @@ const addressesPerConnection = 500;
 const connectionsMax = 10;
 /** After a failure, requests go without a reply address for this long. */
 const pauseMs = 5000;
+/** The most unacknowledged replies of one address. */
 const prefetch = 100;
 /** Ends the owner in a temporary name as a session's id does, so that `homeBrokerOf` finds the broker behind it. */
 const sessionEnd = '-0000000000000000-0.';
@@ -75,13 +76,21 @@ interface Address {
  *   contains ActiveMQ's name. Replies find the link like those for another Lockstep broker, under any master.
  * - A requester here: the link creates a temporary destination there, its *address*, and passes on what arrives in it.
  *   Addresses end when the link goes down.
+ *
+ * For example, a request has `reply-to:/remote-temp-queue/1.a`. `prepare` subscribes to a new temporary queue at
+ * ActiveMQ, which creates it. After the receipt, the request goes with that queue as its `reply-to` (`addressOf`). A
+ * message in that queue is reported as a `reply` for /remote-temp-queue/1.a.
+ *
+ * Invariant: each `onReady` of `prepare` is called once: when its address exists, or has failed.
  */
 export class ActiveMqReplies {
   readonly #ports: ActiveMqRepliesPorts;
-  /** The oldest first. */
+  /** The oldest first. New addresses go to the last one. */
   #owners: Owner[] = [];
   readonly #bySubscription = new Map<string, Address>();
+  /** No address is created until then: see `pauseMs`. */
   #pausedUntilMs = 0;
+  /** Makes the ids of the subscriptions. */
   #count = 0;
 
   constructor(ports: ActiveMqRepliesPorts) {
@@ -126,11 +135,13 @@ export class ActiveMqReplies {
     return remoteName(replyTo, `${address.owner.session}:${address.number}`);
   }
 
+  /** Acknowledges a reply, unless its connection has ended. */
   acknowledge(delivery: RemoteDelivery<ForwardedMessage>): void {
     const owner = this.#bySubscription.get(delivery.subscription)?.owner;
     owner?.connection.perform({ type: 'acknowledge', connection: 0, delivery });
   }
 
+  /** The link is down. ActiveMQ deletes the addresses with their connections. */
   end(): void {
     for (const { connection } of this.#owners) connection.end();
   }
@@ -142,6 +153,7 @@ export class ActiveMqReplies {
     return recent.find(({ addresses }) => addresses.has(replyTo))?.addresses.get(replyTo);
   }
 
+  /** A SUBSCRIBE to a temporary name makes ActiveMQ create the destination. */
   #create(local: string): Address {
     let owner = this.#owners.at(-1);
     if (owner === undefined || owner.addresses.size >= addressesPerConnection) owner = this.#addOwner();

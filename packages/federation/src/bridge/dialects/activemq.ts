@@ -13,7 +13,10 @@ const uniqueId = /^ID:.+(?::-?\d+){3}$/;
 const idOfStompSender = /:-1:\d+:\d+$/;
 /** The error for a second connection with the same `client-id`. */
 const nameInUse = /already connected/;
-/** Marks a message of which ActiveMQ may have left out the body. Headers that begin with `lockstep-` would not cross a link. */
+/**
+ * Marks a message of which ActiveMQ may have left out the body. Headers that begin with `lockstep-` would not cross a
+ * link.
+ */
 const unknownBodyLine = encodeUtf8('x-lockstep-body:unknown\n');
 /** The random bytes in the mark of a connection, by which `ActiveMqParser` recognizes the start of a frame. */
 const markBytes = 12;

@@ -1,7 +1,7 @@
 /*
  * What differs between the products that a bridge can reach. STOMP defines the frames, but leaves addresses, durable
- * subscriptions, redeliveries and the meaning of errors to each broker. There are three dialects: `activeMq`, `rabbitMq`
- * and `plainStomp`. Only `chooseDialect` knows which product has answered. All other code asks the dialect.
+ * subscriptions, redeliveries and the meaning of errors to each broker. There are three dialects: `activeMq`,
+ * `rabbitMq` and `plainStomp`. Only `chooseDialect` knows which product has answered. All other code asks the dialect.
  */
 import type { ClientConnection, HeaderList } from '@lockstep/client/connection';
 import type { Clock, Random } from '@lockstep/kernel';

@@ -5,8 +5,8 @@ import type { Dialect, Translator, TranslatorPorts } from './dialect.ts';
 import { replyQueuesOf } from './rabbit-queues.ts';
 
 /**
- * RabbitMQ's STOMP plugin. A queue there has several addresses, of which `RabbitQueues` finds one that works. Each ERROR
- * ends the connection.
+ * RabbitMQ's STOMP plugin. A queue there has several addresses, of which `RabbitQueues` finds one that works. Each
+ * ERROR ends the connection.
  */
 export const rabbitMq: Dialect = {
   prefersTransactions: false,

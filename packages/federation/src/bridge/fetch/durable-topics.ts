@@ -1,8 +1,7 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import type { BridgedMessage, BridgeObstacle, DurableSubscription, RemoteDelivery } from '../bridge-types.ts';
-import { removeCovered } from '../local-demand-view.ts';
-import { coversName } from './remote-subscriptions.ts';
+import { coversName, removeCovered } from '../local-demand-view.ts';
 
 /** Each durable subscription needs a connection, and ActiveMQ accepts 1,000 by default. */
 const subscriptionsMax = 200;
@@ -45,6 +44,7 @@ export class DurableTopics {
   readonly #options: DurableTopicsOptions;
   /** By topic, the oldest first. */
   #durables = new Map<string, Durable>();
+  /** The last result of `plan`. It can have topics whose records are not committed yet. */
   #planned: readonly string[] = [];
   /** The wanted topics that exceed `subscriptionsMax`. */
   #excess: readonly string[] = [];
@@ -106,8 +106,10 @@ export class DurableTopics {
    */
   needsOrdinary(topic: string, hasOne: boolean, nowMs: number): boolean {
     const owner = this.#ownerOf(topic);
+    // A durable pattern misses copies, which the ordinary subscription brings.
     if (owner?.pattern !== undefined) return true;
     if (owner !== undefined) return hasOne && nowMs < owner.servesFromMs;
+    // A name whose durable subscription only waits for its record gets no new ordinary one.
     const isComing = this.#planned.includes(topic) && !this.#durables.has(topic);
     return hasOne || !isComing || hasWildcard(topic);
   }
@@ -120,6 +122,7 @@ export class DurableTopics {
     return nowMs >= owner.servesFromMs && !(owner.pattern !== undefined && delivery.isCopy === true);
   }
 
+  /** The SUBSCRIBE of the topic's durable subscription has its receipt. */
   handleConfirmed(topic: string, nowMs: number): void {
     const durable = this.#durables.get(topic);
     if (durable === undefined) return;
@@ -127,6 +130,7 @@ export class DurableTopics {
     durable.servesFromMs = Math.min(durable.servesFromMs, nowMs + this.#options.overlapMs);
   }
 
+  /** The subscription owns no topic until a later SUBSCRIBE is confirmed. */
   handleRefused(topic: string, reason: string): void {
     const durable = this.#durables.get(topic);
     if (durable === undefined) return;

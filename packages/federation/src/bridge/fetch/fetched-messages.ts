@@ -112,11 +112,3 @@ export class FetchedMessages<M> {
     });
   }
 }
-
-/** Memory that a message uses besides its content. */
-const overheadBytes = 200;
-
-/** Estimates the bytes of memory that a message uses while the bridge holds it. */
-export function messageSize({ bytes }: Pick<RemoteDelivery<unknown>, 'bytes'>): number {
-  return bytes + overheadBytes;
-}

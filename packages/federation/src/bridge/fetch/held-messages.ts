@@ -2,7 +2,7 @@ import { assert, escapeControls } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../../demand/network-demand.ts';
 import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from '../bridge-types.ts';
-import { messageSize } from './fetched-messages.ts';
+import { messageSize } from '../message-size.ts';
 
 /**
  * The limits for the interval between two checks whether a full queue has room again. The interval is a quarter of the

@@ -23,15 +23,19 @@ interface Released<M> {
  * Invariant: the connection has one request at a time. So if ActiveMQ ends it, that message is unconvertible.
  */
 export class QueueBrowser<M extends BridgedMessage> {
+  /** The messages for which browsing has failed, by their *key*: destination and id. It outlives the bridge. */
   readonly #unconvertible: RecentMap<string>;
   readonly #nextConnection: () => number;
   /** The waiting messages by subscription. No list is empty. */
   readonly #lines = new Map<string, RemoteDelivery<M>[]>();
+  /** The connection for browsing; null: the next request opens one. */
   #connection: number | null = null;
+  /** The subscription that browses now, the key of its message, and when it times out. */
   #request: { readonly id: string; readonly key: string; readonly untilMs: number } | null = null;
   /** The answer to the last request. */
   #found: { readonly key: string; readonly delivery: RemoteDelivery<M> } | null = null;
   #pausedUntilMs = 0;
+  /** The number of requests so far. */
   #count = 0;
 
   constructor(unconvertible: RecentMap<string>, nextConnection: () => number) {
@@ -68,7 +72,8 @@ export class QueueBrowser<M extends BridgedMessage> {
         if (found === 'none') released.push({ delivery, isUnconvertible: true });
         else released.push({ delivery: { ...found, subscription, ack: delivery.ack }, isUnconvertible: false });
       }
-      if (line.splice(0, released.length - before).length === 0) continue;
+      if (released.length === before) continue;
+      line.splice(0, released.length - before);
       // A subscription that has had its turn goes to the end.
       this.#lines.delete(subscription);
       if (line.length > 0) this.#lines.set(subscription, line);
@@ -90,11 +95,13 @@ export class QueueBrowser<M extends BridgedMessage> {
     out.push({ type: 'close', connection });
   }
 
+  /** With the fault `destination`, no message is the cause, so the request is repeated after a pause. */
   handleClosed(connection: number, fault: ConnectionFault, nowMs: number): void {
     if (connection !== this.#connection) return;
     if (fault === 'destination') this.#pausedUntilMs = nowMs + pauseMs;
     else if (this.#request !== null) this.#unconvertible.add(this.#request.key);
-    this.#connection = this.#request = null;
+    this.#connection = null;
+    this.#request = null;
   }
 
   /** Returns the converted copy of the message, `wait` if that may still come, or `none`. */

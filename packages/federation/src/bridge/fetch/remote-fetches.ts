@@ -1,5 +1,5 @@
-import { DestinationPattern, hasWildcard, LinkFilter } from '@lockstep/core';
-import { destinationName, homeBrokerOf, isTemporary, RecentMap } from '@lockstep/kernel';
+import { hasWildcard, LinkFilter } from '@lockstep/core';
+import { homeBrokerOf, isTemporary, RecentMap } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../../demand/network-demand.ts';
 import { LinkCredit } from '../../protocol/link-credit.ts';
@@ -15,20 +15,15 @@ import type {
   RemoteEvent,
 } from '../bridge-types.ts';
 import { DurableTopics } from './durable-topics.ts';
+import { FetchIncidents } from './fetch-incidents.ts';
+import { FetchPlanner } from './fetch-planner.ts';
 import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
-import { removeCovered } from '../local-demand-view.ts';
 import type { LocalDemandView } from '../local-demand-view.ts';
 import { QueueBrowser } from './queue-browser.ts';
-import { TopicNumbers } from '../remote-demand-view.ts';
 import { RemoteSubscriptions } from './remote-subscriptions.ts';
-import type { WantedSubscription } from './remote-subscriptions.ts';
+import { TopicNumbers } from './topic-numbers.ts';
 
-/** How long a failure of reply addresses is reported. */
-const reportedMs = 60_000;
-/** How long messages that may have lost their bodies are reported, and for how many destinations. */
-const unknownBodiesMs = 600_000;
-const unknownBodyDestinationsMax = 100;
 /**
  * An ordinary subscription continues this long beside its durable successor, so that the messages on their way arrive.
  * That needs stable message ids, by which the bridge drops the second copies.
@@ -42,8 +37,18 @@ type FetchMessage<M> = Extract<
 type FetchEvent<M> = Exclude<RemoteEvent<M>, { type: 'opened' | 'advisory' }>;
 
 /**
- * The half of a `Bridge` that fetches messages from another product. It decides from the demand here what to subscribe
- * to, and gives the link each message that arrives.
+ * The half of a `Bridge` that fetches messages from another product, and gives them to the *link*, which stores them
+ * at this broker. It passes each event to the part that it concerns, and decides which messages the link gets:
+ *
+ * 1. The link announces the *demand* of the consumers here. `FetchPlanner` turns it into wanted subscriptions, which
+ *    `RemoteSubscriptions` makes.
+ * 2. A MESSAGE arrives. `#receive` drops it if it is unwanted or a repetition. Otherwise its subscription holds it.
+ * 3. When this broker has room, the subscription calls `#transfer`. That spends the link's *credit*, the number of
+ *    queue messages that the link allows, and `FetchedMessages` numbers the message for the link.
+ * 4. The link answers. `#handleOutcomes` tells the subscription, which acknowledges a stored message.
+ *
+ * Invariant: a queue's message is acknowledged only after this broker has stored it, so a failure at any step makes
+ * the remote broker deliver it again. If its id is stable, the second delivery is recognized and not stored.
  *
  * Only a subscription that *converts* gets the bodies of an ActiveMQ's map and object messages, and ActiveMQ ends its
  * connection at an object whose class it does not trust. So a queue's subscription converts until its connection fails.
@@ -53,13 +58,13 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
   readonly #localDemand: LocalDemandView;
   readonly #fetchedMessages: FetchedMessages<M>;
-  /** A topic can have a subscription in each of these two for a while. */
+  /** The subscriptions that are not durable, and the durable ones. A topic can have one of each for a while. */
   readonly #ordinary: RemoteSubscriptions<M>;
   readonly #durable: RemoteSubscriptions<M>;
   readonly #durableTopics: DurableTopics;
   readonly #browser: QueueBrowser<M>;
-  /** The names and patterns of the queues whose subscriptions do not convert any more. */
-  readonly #browsedQueues = new Set<string>();
+  readonly #planner: FetchPlanner<M>;
+  readonly #incidents = new FetchIncidents();
   /** How many queue messages the link allows the bridge to give it. */
   readonly #credit = new LinkCredit();
   /** Passes the queues of `drains`, whose messages need no credit; null: there are none. */
@@ -67,16 +72,6 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #topicNumbers: TopicNumbers;
   /** The transferred topic messages that have stable ids, each with its `#sourceOf`. Subscriptions can overlap. */
   readonly #topicTransfers = new RecentMap<string, string>(recentIdsMax);
-  /** The last failure of a reply address; null: there was none. */
-  #replyFailure: { readonly cause: string; readonly atMs: number } | null = null;
-  /** By destination: the messages with `isBodyUnknown`, and when the last one came. The latest one is last. */
-  readonly #unknownBodies = new RecentMap<string, { readonly count: number; readonly atMs: number }>(
-    unknownBodyDestinationsMax,
-  );
-  /** The names and patterns that `#ordinary` should have. */
-  #ordinaryNames: ReadonlySet<string> = new Set();
-  /** The topics of the last `keepTopics`, as one text; null: there was none. */
-  #keptTopics: string | null = null;
   /** When `flush` must work out the wanted subscriptions again. */
   #updateMs = 0;
 
@@ -88,6 +83,7 @@ export class RemoteFetches<M extends BridgedMessage> {
     this.#drained = drains.length === 0 ? null : new LinkFilter({ include: drains, exclude: [] });
     this.#topicNumbers = new TopicNumbers(openedMs);
     this.#durableTopics = new DurableTopics({ recorded, overlapMs: dialect.hasStableIds ? overlapMs : 0 });
+    this.#planner = new FetchPlanner(options, localDemand, this.#durableTopics);
     this.#browser = new QueueBrowser(memory.unconvertible, nextConnection);
     const common = {
       dialect,
@@ -119,24 +115,11 @@ export class RemoteFetches<M extends BridgedMessage> {
   }
 
   obstacles(nowMs: number): readonly BridgeObstacle[] {
-    const failure = this.#replyFailure;
-    const causes = failure !== null && nowMs < failure.atMs + reportedMs ? [failure.cause] : [];
     return [
       ...this.#ordinary.obstacles(nowMs),
       ...this.#durable.obstacles(nowMs).filter(({ destination }) => !this.#durableTopics.isRefused(destination)),
       ...this.#durableTopics.obstacles,
-      ...[...this.#unknownBodies]
-        .filter(([, { atMs }]) => nowMs < atMs + unknownBodiesMs)
-        .map(([destination, { count }]) => ({
-          destination,
-          kind: 'unknown-body' as const,
-          cause: count === 1 ? '1 message' : `${count} messages`,
-        })),
-      ...causes.map((cause) => ({
-        destination: destinationName('temp-queue', '>'),
-        kind: 'no-reply-address' as const,
-        cause,
-      })),
+      ...this.#incidents.obstacles(nowMs),
     ];
   }
 
@@ -178,11 +161,11 @@ export class RemoteFetches<M extends BridgedMessage> {
         this.#transferReply(event.delivery, out);
         break;
       case 'noReplyAddress':
-        this.#replyFailure = { cause: event.reason, atMs: nowMs };
+        this.#incidents.noteReplyFailure(event.reason, nowMs);
         break;
       case 'recorded':
         this.#durableTopics.setRecorded(event.subscriptions);
-        this.#keptTopics = null;
+        this.#planner.repeatKeepTopics();
         this.#updateMs = 0;
         break;
       // The receipt of a SUBSCRIBE has the subscription's id.
@@ -206,6 +189,7 @@ export class RemoteFetches<M extends BridgedMessage> {
     }
   }
 
+  /** Updates the subscriptions, and gives the link the messages that it can take. */
   flush(nowMs: number, out: BridgeAction<M>[]): void {
     if (nowMs >= this.#updateMs) this.#update(nowMs, out);
     // The bridge subscribes only after the link has accepted the series of the fetched messages.
@@ -217,7 +201,9 @@ export class RemoteFetches<M extends BridgedMessage> {
     this.#durable.flush(nowMs, out);
   }
 
-  /** The queue's consumers at ActiveMQ have changed. They rank above the link, and may take its unconvertible objects. */
+  /**
+   * The queue's consumers at ActiveMQ have changed. They rank above the link, and may take its unconvertible objects.
+   */
   giveBackObjects(queue: string, nowMs: number): void {
     this.#ordinary.giveBackUnconvertible(queue, nowMs);
   }
@@ -231,74 +217,24 @@ export class RemoteFetches<M extends BridgedMessage> {
     return this.#durable.has(id) ? this.#durable : this.#ordinary;
   }
 
-  /**
-   * Sets the wanted subscriptions. A queue's prefetch does not exceed what its consumers take at a time. A drained
-   * queue replaces a subscription of the same name.
-   */
+  /** Sets the wanted subscriptions. */
   #update(nowMs: number, out: BridgeAction<M>[]): void {
-    const { prefetch, dialect, drains, reportsConsumers } = this.#options;
-    this.#updateDurable(out);
+    const durable = this.#planner.planDurable(out);
+    if (durable !== null) this.#durable.setWanted(durable);
+    this.#ordinary.setWanted(this.#planner.planOrdinary(nowMs));
     this.#updateMs = this.#durableTopics.nextMs(nowMs);
-    const converts = (name: string): boolean =>
-      reportsConsumers && !isTopicDemand(name) && !this.#browsedQueues.has(name);
-    const wanted = new Map<string, WantedSubscription>();
-    const names = this.#wantedNames([...this.#localDemand.destinations]);
-    for (const name of reportsConsumers ? removeCovered(names) : names) {
-      const isTopic = isTopicDemand(name);
-      if (isTopic && !this.#durableTopics.needsOrdinary(name, this.#ordinaryNames.has(name), nowMs)) continue;
-      const credit = isTopic ? Infinity : this.#localDemand.creditFor(name);
-      wanted.set(name, {
-        selector: dialect.hasSelectors ? this.#localDemand.selectorFor(name) : null,
-        prefetch: Math.max(1, Math.min(prefetch, credit)),
-        isShared: reportsConsumers,
-        converts: converts(name),
-      });
-    }
-    for (const name of drains)
-      wanted.set(name, { selector: null, prefetch, isShared: false, converts: converts(name) });
-    this.#ordinaryNames = new Set(wanted.keys());
-    this.#ordinary.setWanted(wanted);
-  }
-
-  /** Does nothing while the demand is unknown, because all durable subscriptions would seem to be needless. */
-  #updateDurable(out: BridgeAction<M>[]): void {
-    const { fetches, prefetch, dialect, exchanges } = this.#options;
-    if (fetches && !this.#localDemand.isComplete) return;
-    // STOMP cannot delete a durable subscription to an exchange.
-    const canKeep = (topic: string): boolean =>
-      dialect.hasDurableSubscriptions && isTopicDemand(topic) && !exchanges.includes(topic);
-    const wanted = this.#wantedNames(this.#localDemand.durableTopics).filter(canKeep);
-    // A subscription stays for any subscriber, who would otherwise miss its backlog.
-    const mayStay = (topic: string): boolean =>
-      canKeep(topic) && this.#localDemand.creditFor(topic) > 0 && this.#wantedNames([topic]).includes(topic);
-    const topics = this.#durableTopics.plan(wanted, mayStay);
-    const text = JSON.stringify(topics);
-    if (text !== this.#keptTopics) out.push({ type: 'keepTopics', topics });
-    this.#keptTopics = text;
-    const subscriptions = new Map<string, WantedSubscription>();
-    for (const { name, topic } of this.#durableTopics.subscriptions)
-      subscriptions.set(topic, { selector: null, prefetch, isShared: false, converts: false, durableName: name });
-    this.#durable.setWanted(subscriptions);
   }
 
   /**
-   * The names and patterns that serve this demand. At a broker that does not report its consumers, these are the listed
-   * ones that it overlaps. At an ActiveMQ, they are its parts that pass the filter.
+   * Besides ending the connection's subscriptions, this changes the plan in two cases: a queue that may have an
+   * unconvertible message stops converting, and a topic whose durable subscription is refused gets an ordinary one.
    */
-  #wantedNames(demand: readonly string[]): readonly string[] {
-    const { fetches, listed, filter, reportsConsumers } = this.#options;
-    if (!fetches) return [];
-    if (reportsConsumers) return demand.flatMap((name) => filter.passingParts(name));
-    const patterns = demand.map((name) => DestinationPattern.parse(name));
-    return listed.filter((name) => patterns.some((pattern) => pattern?.overlaps(name) === true));
-  }
-
   #handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#browser.handleClosed(connection, fault, nowMs);
     const { dialect } = this.#options;
     const mayBeObject = dialect.closesAtUnconvertible && fault === 'unknown';
     const queues = mayBeObject ? this.#ordinary.openOn(connection).filter(({ converts }) => converts) : [];
-    for (const { destination } of queues) this.#browsedQueues.add(destination);
+    for (const { destination } of queues) this.#planner.stopConverting(destination);
     const isRefusal = fault === 'destination' && dialect.isDurableRefusal(reason);
     const refused = isRefusal ? this.#durable.openOn(connection) : [];
     for (const { destination } of refused) this.#durableTopics.handleRefused(destination, reason);
@@ -315,7 +251,7 @@ export class RemoteFetches<M extends BridgedMessage> {
     // back.
     if (subscription === undefined) return this.#browser.handleAnswer(id, delivery, out);
     const { converts, destination } = subscription;
-    const isBrowsed = !converts && this.#browsedQueues.has(destination);
+    const isBrowsed = !converts && this.#planner.hasStoppedConverting(destination);
     // A message that names a false destination cannot be found.
     const mayWait =
       isBrowsed &&
@@ -370,7 +306,7 @@ export class RemoteFetches<M extends BridgedMessage> {
 
   /**
    * Gives the link a fetched message. False: it must wait for credit. An urgent message never does, and takes no credit
-   * if there is none. In `creditKey`, null means that the queue needs no credit, and undefined that it has none left.
+   * if there is none.
    */
   #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
     // `memory.stored` lacks what an earlier master has stored, and what was stored as the link went down. The log
@@ -379,31 +315,36 @@ export class RemoteFetches<M extends BridgedMessage> {
     const message = hasId ? { ...delivery.message, fetchedId: delivery.digest } : delivery.message;
     const { destination } = message;
     if (isTopicDemand(destination)) {
-      // If the topic's subscribers have left while the message waited in the bridge, the message is addressed to this
-      // broker, which delivers it to nobody. `address` gives the message a number for each target, by which the
-      // target recognizes a repetition.
-      const targets = this.#targetsOf(delivery);
-      const address = this.#topicNumbers.address(
-        this.#options.peer,
-        targets.length > 0 ? targets : [this.#options.broker],
-      );
-      this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
-      if (this.#options.dialect.hasStableIds) this.#topicTransfers.set(idOf(delivery), this.#sourceOf(delivery));
+      this.#transferPublication(delivery, message, out);
       return true;
     }
-    const creditKey =
-      this.#drained?.passes(destination) === true
-        ? null
-        : this.#localDemand.namesFor(destination).find((name) => this.#credit.availableFor(name) > 0);
-    if (creditKey === undefined && !isUrgent) return false;
-    if (typeof creditKey === 'string') this.#credit.spend(creditKey);
+    const needsCredit = this.#drained?.passes(destination) !== true;
+    // The name or pattern whose credit the message uses.
+    const creditKey = needsCredit
+      ? this.#localDemand.namesFor(destination).find((name) => this.#credit.availableFor(name) > 0)
+      : undefined;
+    if (creditKey !== undefined) this.#credit.spend(creditKey);
+    else if (needsCredit && !isUrgent) return false;
     this.#fetchedMessages.transfer(delivery, message, creditKey ?? null, out);
     return true;
   }
 
   /**
-   * Whether the message is delivered again with the same id if its ACK is lost. An ordinary subscription to a topic gets
-   * nothing again.
+   * A topic's message needs no credit. It gets a number for each broker that wants it, by which that broker recognizes
+   * a repetition. If the subscribers have left while the message waited in the bridge, it is addressed to this broker,
+   * which delivers it to nobody.
+   */
+  #transferPublication(delivery: RemoteDelivery<M>, message: M, out: BridgeAction<M>[]): void {
+    const { broker, peer, dialect } = this.#options;
+    const targets = this.#targetsOf(delivery);
+    const address = this.#topicNumbers.address(peer, targets.length > 0 ? targets : [broker]);
+    this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
+    if (dialect.hasStableIds) this.#topicTransfers.set(idOf(delivery), this.#sourceOf(delivery));
+  }
+
+  /**
+   * Whether the message is delivered again with the same id if its ACK is lost. An ordinary subscription to a topic
+   * gets nothing again.
    */
   #mayComeAgain({ message, subscription }: RemoteDelivery<M>): boolean {
     if (!this.#options.dialect.hasStableIds) return false;
@@ -424,22 +365,19 @@ export class RemoteFetches<M extends BridgedMessage> {
     for (const outcome of outcomes) {
       const { delivery, refusal } = outcome;
       const { destination } = delivery.message;
+      // A reply has no subscription here that could hold it, so it is acknowledged even if it is refused.
       if (isTemporary(destination)) {
         if (refusal !== null && refusal !== 'gone') store.countDropped(delivery.message, 'link-refused');
         out.push({ type: 'acknowledgeReply', delivery });
         continue;
       }
-      const subscriptions = this.#subscriptionsOf(delivery.subscription);
-      if (refusal === null && delivery.isBodyUnknown === true) this.#countUnknownBody(destination, nowMs);
-      if (refusal === null) memory.drained.countStored(destination, nowMs);
-      if (refusal === null && this.#mayComeAgain(delivery)) memory.stored.add(idOf(delivery));
-      subscriptions.handleReply(outcome, nowMs, out);
+      if (refusal === null) {
+        if (delivery.isBodyUnknown === true) this.#incidents.noteUnknownBody(destination, nowMs);
+        memory.drained.countStored(destination, nowMs);
+        if (this.#mayComeAgain(delivery)) memory.stored.add(idOf(delivery));
+      }
+      this.#subscriptionsOf(delivery.subscription).handleReply(outcome, nowMs, out);
     }
-  }
-
-  #countUnknownBody(destination: string, nowMs: number): void {
-    const count = (this.#unknownBodies.get(destination)?.count ?? 0) + 1;
-    this.#unknownBodies.setNewest(destination, { count, atMs: nowMs });
   }
 }
 

@@ -15,7 +15,10 @@ const removedAttemptsMax = 120;
 const recordRetryMs = 1000;
 /** The passive ActiveMQ of a pair may never answer, so only this many subscriptions wait for one address. */
 const partlyDeletedMax = 200;
+/** A subscription's name ends with this many random digits. */
 const nameDigits = 12;
+/** The first attempts can fail because the bridge's connection has not ended yet, so this many are not reported. */
+const unreportedFailures = 3;
 
 /** How far the deletion of a subscription has come. */
 export interface Deletion {
@@ -42,12 +45,13 @@ export interface SubscriptionKeeperPorts<Link> {
   readonly delete: (link: Link, subscription: KeptSubscription, goneAt: Deletion['goneAt']) => Promise<Deletion>;
 }
 
-/** What a link's bridge has last asked for. */
-interface Wish {
+/** The topics for which a link's bridge has last asked. */
+interface TopicRequest {
   readonly topics: readonly string[];
   readonly onRecorded: (recorded: readonly DurableSubscription[]) => void;
 }
 
+/** A deletion that has failed `count` times, and is due again at `retryMs`; Infinity: never. */
 interface Failure extends Deletion {
   readonly count: number;
   readonly retryMs: number;
@@ -61,6 +65,9 @@ interface Failure extends Deletion {
  *   ended      The bridge does not ask for the topic any more, or the link is removed.
  *   deleted    Each address of the link has confirmed the deletion, and the record is removed.
  *
+ * Invariant: a subscription has its record before it exists at the remote broker, and keeps it until it is deleted or
+ * given up. So a new master knows every subscription that may collect messages there.
+ *
  * The log has no passcodes, so the subscriptions of a removed link can be deleted only by a node that has seen the
  * link's settings since it started. Any other master reports them.
  */
@@ -68,14 +75,16 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
   readonly #ports: SubscriptionKeeperPorts<Link>;
   /** The last settings of each link to another product, including the removed ones. */
   readonly #known = new Map<string, Link>();
+  /** The names of the links that are not removed. */
   #configured: ReadonlySet<string> = new Set();
   /** By link. A link whose bridge has not asked yet keeps its subscriptions. */
-  readonly #wishes = new Map<string, Wish>();
+  readonly #requests = new Map<string, TopicRequest>();
   /** The failed deletions, by the subscription's name. */
   readonly #failures = new Map<string, Failure>();
   readonly #timer: WakeTimer;
   /** The links of this mastership are open. */
   #isActive = false;
+  /** `#recordChanges` and `#deleteNext` each run once at a time, and call `#review` when they end. */
   #isRecording = false;
   #isDeleting = false;
 
@@ -89,16 +98,14 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
   get obstacles(): readonly LinkObstacle[] {
     if (!this.#isActive) return [];
     return this.#records.flatMap(({ name, link, topic }) => {
-      const failure = this.#failures.get(name);
-      // The first attempts can fail because the bridge's connection has not ended yet.
-      const isLasting = failure !== undefined && failure.count > 3;
-      // A broker that is down collects nothing, and is tried until it is back.
-      const error = isLasting && (!isPartlyDeleted(failure) || failure.retryMs === Infinity) ? failure.error : null;
-      const reason = this.#known.has(link) ? error : 'this node does not know the address and login of the link';
+      const reason = this.#known.has(link)
+        ? lastingErrorOf(this.#failures.get(name))
+        : 'this node does not know the address and login of the link';
       return reason === null ? [] : [{ link, destination: topic, kind: 'not-deleted', cause: `${name}: ${reason}` }];
     });
   }
 
+  /** Takes the configured links. Failed deletions are tried again at once, because the new settings may help. */
   setLinks(links: readonly Link[]): void {
     const bridged = links.filter(({ peer }) => peer !== 'lockstep');
     for (const link of bridged) {
@@ -106,19 +113,21 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
       this.#known.set(link.name, link);
     }
     this.#configured = new Set(bridged.map(({ name }) => name));
-    for (const link of this.#wishes.keys()) if (!this.#configured.has(link)) this.#wishes.delete(link);
+    for (const link of this.#requests.keys()) if (!this.#configured.has(link)) this.#requests.delete(link);
     this.#failures.clear();
     if (this.#isActive) this.#timer.schedule(0);
   }
 
+  /** This node is the master, and its links are open. */
   begin(): void {
     this.#isActive = true;
     if (this.#records.length > 0) this.#timer.schedule(0);
   }
 
+  /** The links have closed. The records stay for the next master. */
   end(): void {
     this.#isActive = false;
-    this.#wishes.clear();
+    this.#requests.clear();
     this.#failures.clear();
     this.#timer.cancel();
   }
@@ -129,8 +138,8 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
   }
 
   /** Makes the link have subscriptions to exactly these topics. `onRecorded` follows each change. */
-  keepTopics(link: string, topics: readonly string[], onRecorded: Wish['onRecorded']): void {
-    this.#wishes.set(link, { topics, onRecorded });
+  keepTopics(link: string, topics: readonly string[], onRecorded: TopicRequest['onRecorded']): void {
+    this.#requests.set(link, { topics, onRecorded });
     if (this.#isActive) this.#timer.schedule(0);
   }
 
@@ -166,14 +175,15 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
     if (!this.#isDeleting) void this.#deleteNext();
   }
 
+  /** The records to write: the kept ones that have ended, and a new one for each requested topic that has none. */
   #findChanges(): readonly KeptSubscription[] {
     const { broker, random } = this.#ports;
     const kept = this.#records.filter(({ state }) => state === 'kept');
     // A link that this node has never seen may only be missing from its configuration, and continues when it returns.
     const isEnded = ({ link, topic }: KeptSubscription): boolean =>
-      this.#configured.has(link) ? this.#wishes.get(link)?.topics.includes(topic) === false : this.#known.has(link);
+      this.#configured.has(link) ? this.#requests.get(link)?.topics.includes(topic) === false : this.#known.has(link);
     const changes: KeptSubscription[] = kept.filter(isEnded).map((one) => ({ ...one, state: 'ended' }));
-    for (const [link, { topics }] of this.#wishes)
+    for (const [link, { topics }] of this.#requests)
       for (const topic of topics) {
         if (kept.some((one) => one.link === link && one.topic === topic)) continue;
         const name = durableNamePrefix(broker, link) + drawDigits(random, nameDigits, 16);
@@ -194,10 +204,11 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
       if (pending.length > 0) await sleep(this.#ports.clock, recordRetryMs);
     }
     this.#isRecording = false;
-    for (const [link, { onRecorded }] of this.#wishes) onRecorded(this.recordedFor(link));
+    for (const [link, { onRecorded }] of this.#requests) onRecorded(this.recordedFor(link));
     this.#review();
   }
 
+  /** Deletes the ended subscription that is due first, or sets the timer for it. */
   async #deleteNext(): Promise<void> {
     const { clock, record } = this.#ports;
     const nowMs = clock.monotonicMs();
@@ -238,6 +249,13 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
     const pauseMs = isLast ? Infinity : Math.min(pause.ms * 2 ** (count - 1), pause.msMax);
     this.#failures.set(name, { ...deletion, count, retryMs: this.#ports.clock.monotonicMs() + pauseMs });
   }
+}
+
+/** The error that operators should see; null: there is none. */
+function lastingErrorOf(failure: Failure | undefined): string | null {
+  if (failure === undefined || failure.count <= unreportedFailures) return null;
+  // A broker that is down collects nothing, and is tried until it is back.
+  return isPartlyDeleted(failure) && failure.retryMs !== Infinity ? null : failure.error;
 }
 
 /** Whether some broker has confirmed the deletion, and the others are down. */

@@ -2,7 +2,7 @@ import type { RecentMap } from '@lockstep/kernel';
 import { assert, isNamedQueue } from '@lockstep/kernel';
 
 import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from '../bridge-types.ts';
-import { messageSize } from '../fetch/fetched-messages.ts';
+import { messageSize } from '../message-size.ts';
 import { SendFailures } from './send-failures.ts';
 import type { SentMessages } from './sent-messages.ts';
 
@@ -46,9 +46,8 @@ export interface OutgoingMessage<M> {
 
 export interface RemoteSendsOptions {
   /**
-   * Whether messages are sent in transactions. That is faster with ActiveMQ, which writes to its disk before each
-   * receipt. Unless a SEND requests a receipt, ActiveMQ silently drops a message that the user may not send. So the
-   * last message of a transaction requests a receipt, and COMMIT waits for that receipt.
+   * Whether messages are sent in transactions. Unless a SEND requests a receipt, ActiveMQ silently drops a message
+   * that the user may not send. So the last message of a transaction requests a receipt, and COMMIT waits for it.
    */
   readonly transacts: boolean;
   /** The greatest number of messages that the link hands over without an outcome. */
@@ -148,7 +147,7 @@ export class RemoteSends<M extends BridgedMessage> {
    * Collects the outcomes (`accept`, `refuse`). Its `flush` gives the link those that follow without a gap.
    * `isWindowBlocked` says that a missing outcome holds up later ones, or keeps the link from handing over more.
    */
-  readonly #replies: SentMessages<M>;
+  readonly #outcomes: SentMessages<M>;
   readonly #destinations = new Map<string, Destination<M>>();
   /** Destinations with waiting or unconfirmed messages, in the order in which they get a connection. */
   readonly #active = new Set<Destination<M>>();
@@ -172,9 +171,9 @@ export class RemoteSends<M extends BridgedMessage> {
   /** When `#review` is due. */
   #reviewMs = Infinity;
 
-  constructor(options: RemoteSendsOptions, replies: SentMessages<M>) {
+  constructor(options: RemoteSendsOptions, outcomes: SentMessages<M>) {
     this.#options = options;
-    this.#replies = replies;
+    this.#outcomes = outcomes;
   }
 
   /** When `flush` is due even if nothing happens; Infinity: never. */
@@ -217,9 +216,9 @@ export class RemoteSends<M extends BridgedMessage> {
       this.#destinations.set(name, destination);
     }
     const { number, id, bytes } = outgoing;
-    if (number !== null && this.#options.confirmed.delete(id)) this.#replies.accept(number, id);
+    if (number !== null && this.#options.confirmed.delete(id)) this.#outcomes.accept(number, id);
     else if (number !== null && (destination.isAbandoned || destination.failures.refuses(bytes, nowMs)))
-      this.#replies.refuse(number);
+      this.#outcomes.refuse(number);
     else {
       destination.waiting.push(outgoing);
       destination.waitingBytes += messageSize(outgoing);
@@ -257,7 +256,7 @@ export class RemoteSends<M extends BridgedMessage> {
     for (const outgoing of unconfirmed.get(receipt) ?? []) {
       const { number, id, bytes } = outgoing;
       if (number !== null && destination.isAbandoned) this.#options.confirmed.add(id);
-      else if (number !== null) this.#replies.accept(number, id);
+      else if (number !== null) this.#outcomes.accept(number, id);
       this.#acceptedBytesMax = Math.max(this.#acceptedBytesMax, bytes);
       destination.failures.handleAccepted(outgoing);
       if (!destination.isAlone) destination.window = Math.min(destination.window + 1, this.#options.window);
@@ -276,7 +275,7 @@ export class RemoteSends<M extends BridgedMessage> {
    *
    * - The fault `address` needs only a new connection, and `destination` pauses the destination.
    * - If several messages were unconfirmed, the cause is unknown, so the next ones go one at a time (`beCautious`).
-   * - If one was, the response may be to try another message first (`probe`), or to return only this one (`withhold`).
+   * - If one was, that message may be the cause (`#handleFailed`).
    */
   handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#idle = this.#idle.filter(({ id }) => id !== connection);
@@ -292,23 +291,13 @@ export class RemoteSends<M extends BridgedMessage> {
     destination.window = 1;
     if (fault === 'destination') failures.pause(reason, nowMs);
     else if (sent.length > 1) failures.beCautious(nowMs);
-    else {
-      const { waiting } = destination;
-      const isLarge = first.bytes > Math.max(largeBytes, this.#acceptedBytesMax);
-      const response = failures.handleFailed(first, isLarge, waiting.length - 1, reason, nowMs);
-      if (response.type === 'probe') waiting.unshift(...waiting.splice(response.index, 1));
-      if (response.type === 'withhold') {
-        destination.setWaiting(waiting.slice(1));
-        if (first.number === null) this.#options.store.countDropped(first.message, 'link-refused');
-        else this.#replies.refuse(first.number);
-      }
-    }
+    else this.#handleFailed(destination, first, reason, nowMs);
     this.#returnWaiting(destination, ({ bytes }) => failures.refuses(bytes, nowMs));
     this.#reviewMs = Math.min(this.#reviewMs, failures.nextMs(nowMs));
   }
 
   /**
-   * Sends what may be sent, and replies to the link.
+   * Sends what may be sent, and gives the link its outcomes.
    *
    * For each active destination, the first case that applies decides:
    *
@@ -321,7 +310,7 @@ export class RemoteSends<M extends BridgedMessage> {
     if (nowMs >= this.#reviewMs) this.#review(nowMs, out);
     // The outcomes go out before the loop, so that `#abandon` sees only those that are held up, and again after it for
     // the messages that `#abandon` has refused.
-    this.#replies.flush(out);
+    this.#outcomes.flush(out);
     const wasContended = this.#isContended;
     this.#isContended = false;
     for (const destination of this.#active) {
@@ -332,14 +321,8 @@ export class RemoteSends<M extends BridgedMessage> {
       else if (!failures.refuses(0, nowMs) && (connection === null || !wasContended))
         this.#send(destination, nowMs, out);
     }
-    this.#replies.flush(out);
-    for (const name of this.#closed) {
-      if (this.#destinations.get(name)?.isClosed(nowMs) === true) continue;
-      this.#closed.delete(name);
-      // A grant of *credit*, the number of messages that the link may send, makes it look at the destination again. The
-      // limit of 0 changes nothing, because the credit is already unlimited.
-      out.push({ type: 'toLink', message: { type: 'grant', limits: isNamedQueue(name) ? [[name, 0]] : [] } });
-    }
+    this.#outcomes.flush(out);
+    this.#announceReopened(nowMs, out);
   }
 
   checkInvariants(): void {
@@ -355,7 +338,33 @@ export class RemoteSends<M extends BridgedMessage> {
         if (number !== null) pending.push(number);
     }
     for (const { id } of this.#idle) assert(!this.#byConnection.has(id), 'an idle connection has no destination');
-    this.#replies.checkInvariants(pending);
+    this.#outcomes.checkInvariants(pending);
+  }
+
+  /** Tells the link which of the `#closed` destinations accept messages again. */
+  #announceReopened(nowMs: number, out: BridgeAction<M>[]): void {
+    for (const name of this.#closed) {
+      if (this.#destinations.get(name)?.isClosed(nowMs) === true) continue;
+      this.#closed.delete(name);
+      // A grant of *credit*, the number of messages that the link may send, makes it look at the destination again. The
+      // limit of 0 changes nothing, because the credit is already unlimited.
+      out.push({ type: 'toLink', message: { type: 'grant', limits: isNamedQueue(name) ? [[name, 0]] : [] } });
+    }
+  }
+
+  /**
+   * A message has ended its connection, and is the first waiting one again. Unless the whole destination pauses,
+   * another message is tried first (`probe`), or only this one returns to its queue (`withhold`).
+   */
+  #handleFailed(destination: Destination<M>, failed: OutgoingMessage<M>, reason: string, nowMs: number): void {
+    const { waiting, failures } = destination;
+    const isLarge = failed.bytes > Math.max(largeBytes, this.#acceptedBytesMax);
+    const response = failures.handleFailed(failed, isLarge, waiting.length - 1, reason, nowMs);
+    if (response.type === 'probe') waiting.unshift(...waiting.splice(response.index, 1));
+    if (response.type !== 'withhold') return;
+    destination.setWaiting(waiting.slice(1));
+    if (failed.number === null) this.#options.store.countDropped(failed.message, 'link-refused');
+    else this.#outcomes.refuse(failed.number);
   }
 
   /** Ends pauses, closes old connections, and forgets idle destinations. */
@@ -387,10 +396,10 @@ export class RemoteSends<M extends BridgedMessage> {
    * confirms some of the messages later, they are not sent again.
    */
   #abandon(destination: Destination<M>): void {
-    if (destination.isAbandoned || !this.#replies.isWindowBlocked(this.#options.window)) return;
+    if (destination.isAbandoned || !this.#outcomes.isWindowBlocked(this.#options.window)) return;
     destination.isAbandoned = true;
     for (const { number } of [...destination.unconfirmed.values()].flat())
-      if (number !== null) this.#replies.refuse(number);
+      if (number !== null) this.#outcomes.refuse(number);
     this.#returnWaiting(destination, () => true);
   }
 
@@ -398,7 +407,7 @@ export class RemoteSends<M extends BridgedMessage> {
   #returnWaiting(destination: Destination<M>, isReturned: (outgoing: OutgoingMessage<M>) => boolean): void {
     const staying: OutgoingMessage<M>[] = [];
     for (const outgoing of destination.waiting) {
-      if (outgoing.number !== null && isReturned(outgoing)) this.#replies.refuse(outgoing.number);
+      if (outgoing.number !== null && isReturned(outgoing)) this.#outcomes.refuse(outgoing.number);
       else staying.push(outgoing);
     }
     destination.setWaiting(staying);
@@ -412,8 +421,10 @@ export class RemoteSends<M extends BridgedMessage> {
     const connection = destination.connection!;
     this.#byConnection.delete(connection.id);
     destination.unconfirmed.clear();
-    destination.connection = destination.transaction = null;
-    destination.isAbandoned = destination.isAlone = false;
+    destination.connection = null;
+    destination.transaction = null;
+    destination.isAbandoned = false;
+    destination.isAlone = false;
     destination.stalledAtMs = Infinity;
     this.#active.delete(destination);
     this.#active.add(destination);
