@@ -3,7 +3,7 @@ import type { ClientConnection, HeaderList } from '@lockstep/client/connection';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 /** A message in the form in which the log stores it, without its destination and its way through the network. */
-export type MessageContent = Omit<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;
+export type RelayedContent = Omit<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;
 
 /** The headers of a SEND that the bridge chooses. The others come from the message. */
 export interface SendHead {
@@ -41,15 +41,15 @@ export interface RelayCodec {
     rabbitReplyTo: ((replyTo: string) => string) | null,
     mayReach: (destination: string) => boolean,
     activeMqReplyTo: ((replyTo: string) => string) | null,
-  ) => MessageContent;
+  ) => RelayedContent;
   /** Writes a SEND with all headers of the message's original sender. */
   readonly sendRelayedMessage: (
     client: ClientConnection,
-    message: MessageContent,
+    message: RelayedContent,
     options: SendHead & ReplyToOptions,
   ) => void;
   /** Returns null if the message has no `reply-to`. */
-  readonly replyToOf: (message: MessageContent) => string | null;
+  readonly replyToOf: (message: RelayedContent) => string | null;
   /** Whether the name is a temporary destination of a client of this broker. */
   readonly isLockstepTemporary: (name: string) => boolean;
   /** Returns a hash of an ActiveMQ's MESSAGE that is equal for each delivery. `headerBlock`: its stored headers. */

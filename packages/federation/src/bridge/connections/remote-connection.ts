@@ -34,8 +34,8 @@ export interface RemoteConnectionPorts extends TranslatorPorts {
 
 /**
  * One STOMP connection to another product, such as ActiveMQ or RabbitMQ. The link's `Bridge` decides what happens on
- * it. This class turns the bridge's actions into frames, and the frames that arrive into events. It leaves
- * the product's addresses, message headers and errors to the `Translator` of its dialect.
+ * it. This class turns the bridge's actions into frames, and the frames that arrive into events. It leaves the
+ * product's addresses, message headers and errors to the `Translator` of its dialect.
  *
  * For example, the action `subscribe` becomes a SUBSCRIBE, each MESSAGE becomes the event `message`, and the action
  * `acknowledge` an ACK.

@@ -3,7 +3,7 @@ import { isDeletedTemporaryError, isTemporary, temporaryDestinationDemand } from
 import { encodeUtf8, joinKept } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import type { MessageContent, RelayCodec } from '../connections/relay-codec.ts';
+import type { RelayCodec, RelayedContent } from '../connections/relay-codec.ts';
 import { ActiveMqParser } from './activemq-parser.ts';
 import type { Dialect, FetchedContent, Translator, TranslatorPorts } from './dialect.ts';
 
@@ -85,7 +85,7 @@ function createTranslator({ clock, random, codec, mayReach, activeMqReplies }: T
 }
 
 /** Finds out whether the message may have lost its body, and makes the digests that complete its id. */
-function inspect(frame: Frame, content: MessageContent, codec: RelayCodec): FetchedContent {
+function inspect(frame: Frame, content: RelayedContent, codec: RelayCodec): FetchedContent {
   // ActiveMQ gives only a bytes message a `content-length`.
   const lacksBody = frame.body.length === 0 && !frame.hasContentLength;
   const isBodyUnknown = lacksBody && mayBeStructured(frame);

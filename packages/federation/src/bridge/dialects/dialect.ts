@@ -8,7 +8,7 @@ import type { Clock, Random } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import type { ConnectionFault, DurableSubscription, RemoteDelivery } from '../bridge-types.ts';
-import type { MessageContent, RelayCodec, SendHead } from '../connections/relay-codec.ts';
+import type { RelayCodec, RelayedContent, SendHead } from '../connections/relay-codec.ts';
 import type { ActiveMqReplies } from './activemq-replies.ts';
 import type { RabbitQueues } from './rabbit-queues.ts';
 
@@ -75,9 +75,9 @@ export interface Translator {
   /** The broker's address for a destination of this broker. It stays the same while the connection lasts. */
   addressOf(destination: string): string;
   /** Whether the message can be sent now. If not, `onReady` follows, and the caller asks again. */
-  prepareSend(message: MessageContent, onReady: () => void): boolean;
+  prepareSend(message: RelayedContent, onReady: () => void): boolean;
   /** Writes the SEND. */
-  send(client: ClientConnection, message: MessageContent, head: SendHead): void;
+  send(client: ClientConnection, message: RelayedContent, head: SendHead): void;
   /** Reads a MESSAGE. */
   read(frame: Frame): FetchedContent;
   /** Returns the cause of an ERROR that ends the connection. Later connections may get other addresses as a result. */
@@ -89,7 +89,7 @@ export interface FetchedContent extends Pick<
   RemoteDelivery<unknown>,
   'contentDigest' | 'digest' | 'lacksBody' | 'isBodyUnknown' | 'isCopy'
 > {
-  readonly content: MessageContent;
+  readonly content: RelayedContent;
 }
 
 /** What all connections of a link share. */
