@@ -1,6 +1,6 @@
 import { DestinationPattern } from '@lockstep/core';
 
-import { isTopicDemand } from '../../demand/network-demand.ts';
+import { isTopicDemand } from '../../demand/demand-route.ts';
 import type { BridgeOptions } from '../bridge-options.ts';
 import type { BridgeAction } from '../bridge-types.ts';
 import { removeCovered } from '../local-demand-view.ts';
