@@ -1,13 +1,14 @@
 import { isTopicDemand } from '../demand/demand-route.ts';
 import type { LinkMessage } from '../protocol/messages.ts';
-import type { BridgeAction, BridgedMessage, BridgeObstacle, BridgeOptions, RemoteEvent } from './bridge-types.ts';
-import { durableNamePrefix } from './durable-topics.ts';
+import type { BridgeOptions } from './bridge-options.ts';
+import type { BridgeAction, BridgedMessage, BridgeObstacle, RemoteEvent } from './bridge-types.ts';
+import { durableNamePrefix } from './fetch/durable-topics.ts';
 import { LocalDemandView } from './local-demand-view.ts';
 import { RemoteConsumers } from './remote-consumers.ts';
 import { bridgeIncarnation, RemoteDemandView } from './remote-demand-view.ts';
-import { RemoteFetches } from './remote-fetches.ts';
-import { RemoteSends } from './remote-sends.ts';
-import { SentMessages } from './sent-messages.ts';
+import { RemoteFetches } from './fetch/remote-fetches.ts';
+import { RemoteSends } from './send/remote-sends.ts';
+import { SentMessages } from './send/sent-messages.ts';
 
 /**
  * Demand for all messages of a destination (`selectors`), in any number (`credit`). `durable` would mean that it
@@ -56,7 +57,7 @@ export class Bridge<M extends BridgedMessage> {
   #transientCount = 0;
 
   constructor(options: BridgeOptions<M>) {
-    const { broker, peer, link, openedMs, memory, store, prefetch } = options;
+    const { broker, peer, link, dialect, openedMs, memory, store, prefetch } = options;
     this.#options = options;
     this.#remoteDemand = new RemoteDemandView(peer, openedMs);
     this.#consumers = options.reportsConsumers
@@ -64,9 +65,8 @@ export class Bridge<M extends BridgedMessage> {
       : null;
     let connections = 0;
     const nextConnection = (): number => ++connections;
-    const isActiveMq = options.product === 'activemq';
     this.#sends = new RemoteSends(
-      { transacts: isActiveMq, window: prefetch, confirmed: memory.confirmed, store, nextConnection },
+      { transacts: dialect.prefersTransactions, window: prefetch, confirmed: memory.confirmed, store, nextConnection },
       this.#sentMessages,
     );
     this.#fetches = new RemoteFetches(options, this.#localDemand, nextConnection);

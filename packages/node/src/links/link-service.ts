@@ -1,16 +1,12 @@
 import type { LinkView } from '@lockstep/api';
-import { isIncomingLink } from '@lockstep/federation';
-import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
+import { describeObstacle, isIncomingLink } from '@lockstep/federation';
+import type { Bridges, LinkDetails, LinkObstacle, LinkRefusal, SubscriptionKeeper } from '@lockstep/federation';
 import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
-import type { LinkConnector } from './link-connector.ts';
 import type { LinkedNode } from './link-listener.ts';
-import { describeObstacle } from './link-obstacle.ts';
-import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkCommandRequest, LinkOutcome } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
-import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
 const logIsBusy: LinkOutcome = { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
@@ -27,14 +23,14 @@ const logIsBusy: LinkOutcome = { done: false, why: 'refused', reason: 'the log a
 export class LinkService {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
-  readonly #connector: LinkConnector;
-  readonly #keeper: SubscriptionKeeper;
+  readonly #bridges: Bridges;
+  readonly #keeper: SubscriptionKeeper<LinkSettings>;
 
-  constructor(node: LinkedNode, links: NodeLinks, connector: LinkConnector, keeper: SubscriptionKeeper) {
+  constructor(node: LinkedNode, links: NodeLinks, bridges: Bridges, keeper: SubscriptionKeeper<LinkSettings>) {
     this.#keeper = keeper;
     this.#node = node;
     this.#links = links;
-    this.#connector = connector;
+    this.#bridges = bridges;
     node.requests.listLinks.serve(() => this.#withFurtherLinks());
     node.requests.commandLink.serve((order) => this.#executeAsMaster(order));
   }
@@ -60,7 +56,7 @@ export class LinkService {
           });
         return {
           ...({ ...details, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
-          ...(drains.length === 0 ? {} : { drained: this.#connector.drainProgress(settings) }),
+          ...(drains.length === 0 ? {} : { drained: this.#bridges.drainProgress(settings) }),
           ...(obstacles.length === 0 ? {} : { obstacles }),
         };
       }

@@ -2,6 +2,7 @@ import { datedExpiryBit, withLocalExpiry, withTimeLeft } from '@lockstep/core';
 import type { AdvisoryEvent, ForwardedMessage, LinkOverflow, OversizedMessages, SeriesId } from '@lockstep/core';
 import { faultTexts } from '@lockstep/federation';
 import type {
+  Bridges,
   BrokerLink,
   BrokerLinksOptions,
   ConnectionPort,
@@ -11,16 +12,17 @@ import type {
   LinkHello,
   LinkInput,
   LinkMessage,
+  LinkObstacle,
   LinkRefusal,
   LostDemand,
   MasterLinks,
   RemoteBacklog,
   RemoteCapacity,
+  SubscriptionKeeper,
 } from '@lockstep/federation';
-import { assert, defaultHost, inHost } from '@lockstep/kernel';
+import { assert, defaultHost, inHost, WakeTimer } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
 
-import { WakeTimer } from '../runner/wake-timer.ts';
 import { HostTransport } from './host-transport.ts';
 import { IncomingNames } from './incoming-names.ts';
 import type { IncomingNamesPorts } from './incoming-names.ts';
@@ -28,16 +30,13 @@ import { compareFilters, compareLinks, describeEndedLinks } from './link-changes
 import type { FilterChange } from './link-changes.ts';
 import { LinkClocks } from './link-clocks.ts';
 import type { TimeDifference } from './link-clocks.ts';
-import type { LinkConnector } from './link-connector.ts';
 import { LinkLogger } from './link-logger.ts';
-import type { LinkObstacle } from './link-obstacle.ts';
 import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
 import { openLinkConnection } from './link-transport.ts';
 import type { EstablishedTransport, LinkTransport, LinkTransportEvents, LinkWirePorts } from './link-transport.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
-import type { SubscriptionKeeper } from './subscription-keeper.ts';
 
 /** The public members of `MasterLinks`, so that a test can replace it. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
@@ -66,9 +65,9 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
-  readonly bridges: Pick<LinkConnector, 'admits' | 'obstacles'>;
+  readonly bridges: Pick<Bridges, 'admits' | 'obstacles'>;
   /** Looks after the links' durable subscriptions at other products while the links are open. */
-  readonly keeper: Pick<SubscriptionKeeper, 'begin' | 'end' | 'setLinks'>;
+  readonly keeper: Pick<SubscriptionKeeper<LinkSettings>, 'begin' | 'end' | 'setLinks'>;
   readonly advise: (advisoryEvent: AdvisoryEvent) => void;
   /** The id that this broker has given to the message with that number in another broker's *series* of numbers. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];

@@ -1,28 +1,33 @@
 import { parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
-import type { ClientConnection } from '@lockstep/client/connection';
+import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 import type { KeptSubscription } from '@lockstep/core';
-import { formatAddress, toRabbitAddress } from '@lockstep/kernel';
+import { formatAddress } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
-import type { LinkConnectorPorts } from './link-connector.ts';
-import { productOf } from './link-options.ts';
-import type { LinkSettings } from './link-settings.ts';
-import { disconnect, remoteDurableHeaders } from './remote-connection.ts';
+import type { BridgeSettings } from '../bridge-settings.ts';
+import { disconnect } from '../connections/client-frames.ts';
+import { chooseDialect } from '../dialects/choose-dialect.ts';
 import type { Deletion } from './subscription-keeper.ts';
 
 const timeoutMs = 30_000;
 /** The subscription is gone already (ActiveMQ), or the link's user may not have one (RabbitMQ). */
 const nothingToDelete = /No durable subscription exists|access_refused/i;
 
+interface DeletionPorts<Link> {
+  readonly clock: Clock;
+  /** Connects to one address of the link, and logs in. */
+  readonly dial: (link: Link, address: BrokerAddress, clientId: string) => Promise<ClientConnection>;
+}
+
 /**
  * Deletes a link's durable subscription at another product. It can be at every address of the link's URI, so each is
  * tried, except those in `before`.
  */
-export async function deleteSubscription(
-  link: LinkSettings,
+export async function deleteSubscription<Link extends BridgeSettings>(
+  link: Link,
   subscription: KeptSubscription,
   before: Deletion['goneAt'],
-  { dial, clock }: Pick<LinkConnectorPorts, 'dial' | 'clock'>,
+  { dial, clock }: DeletionPorts<Link>,
 ): Promise<Deletion> {
   const goneAt = [...before];
   let refusal: string | null = null;
@@ -43,24 +48,17 @@ export async function deleteSubscription(
   return { goneAt, error: refusal ?? failure, isRefused: refusal !== null };
 }
 
+/** Deletes the subscription at one broker, and ends the connection. Resolves with the error; null: it is gone. */
 function unsubscribe(
   client: ClientConnection,
-  link: LinkSettings,
-  { name, topic }: KeptSubscription,
+  link: BridgeSettings,
+  subscription: KeptSubscription,
   clock: Clock,
 ): Promise<string | null> {
-  const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
-  const isRabbit = productOf(link, remote) === 'rabbitmq';
-  const headers = [['id', name] as const, ...remoteDurableHeaders(name, isRabbit)];
-  // RabbitMQ deletes only a subscription of this connection. ActiveMQ deletes only one that has no consumer.
-  if (isRabbit)
-    client.write('SUBSCRIBE', [
-      ...headers,
-      ['destination', toRabbitAddress(topic)],
-      ['ack', 'client'],
-      ['prefetch-count', '1'],
-    ]);
-  client.write('UNSUBSCRIBE', [...headers, ['receipt', name]]);
+  const { name } = subscription;
+  const dialect = chooseDialect(client, link.peer);
+  dialect.prepareDeletion(client, subscription);
+  client.write('UNSUBSCRIBE', [['id', name], ...dialect.durableHeaders(name), ['receipt', name]]);
   return new Promise((resolve) => {
     const timer = clock.setTimer(timeoutMs, () => end('it does not answer'));
     const end = (error: string | null): void => {

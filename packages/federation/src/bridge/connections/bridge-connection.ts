@@ -1,15 +1,16 @@
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import type { ForwardedMessage } from '@lockstep/core';
-import type { Bridge, BridgeAction, DurableSubscription, LinkMessage, RemoteEvent } from '@lockstep/federation';
-import { allConsumerAdvisories } from '@lockstep/kernel';
+import { allConsumerAdvisories, WakeTimer } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { WakeTimer } from '../runner/wake-timer.ts';
-import { ActiveMqReplies } from './activemq-replies.ts';
-import type { ActiveMqRepliesPorts } from './activemq-replies.ts';
-import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
-import { disconnect, RemoteConnection } from './remote-connection.ts';
+import type { LinkMessage } from '../../protocol/messages.ts';
+import type { BridgeAction, ConnectionAction, DurableSubscription, RemoteEvent } from '../bridge-types.ts';
+import type { Bridge } from '../bridge.ts';
+import { ActiveMqReplies } from '../dialects/activemq-replies.ts';
+import type { ActiveMqRepliesPorts } from '../dialects/activemq-replies.ts';
+import { disconnect, requestReceipt } from './client-frames.ts';
+import { RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
 
 /** Names the empty transaction whose receipt shows that ActiveMQ has survived the subscription to its advisories. */
@@ -18,11 +19,21 @@ const probe = 'advisories';
 const missingXStream =
   'at the subscription to its advisories; if this repeats, ActiveMQ probably lacks XStream: add `xstream.jar` and `jettison.jar` to its `lib` directory (Debian: libxstream-java, libjettison-java), and restart it';
 
-export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'replies'> {
-  /** null: the remote broker is not ActiveMQ. */
-  readonly replies: Pick<ActiveMqRepliesPorts, 'peer' | 'receives' | 'converts'> | null;
+export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'activeMqReplies'> {
+  /** For the `ActiveMqReplies`, whose connections end with this object. */
+  readonly replyOptions: Pick<ActiveMqRepliesPorts, 'peer' | 'receives' | 'converts'>;
   /** Performs the action `keepTopics`. `setRecorded` brings the result. */
   readonly keepTopics: (topics: readonly string[]) => void;
+}
+
+/** The reports to the link. They have the form of those from a connection to a Lockstep broker. */
+export interface BridgeEvents {
+  message(from: BridgeConnection, message: LinkMessage<ForwardedMessage>): void;
+  /**
+   * The last call. It does not follow `close`. `refused` would name a message that has ended the connection, which no
+   * message can do here.
+   */
+  lost(from: BridgeConnection, reason: string, refused: null): void;
 }
 
 /**
@@ -39,18 +50,14 @@ export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'repl
  * The *link* is the part of this broker that decides what the other broker gets. It calls `send`, `flush` and `close`.
  * A *turn* is one turn of the event loop.
  */
-export class BridgeConnection implements LinkTransport {
+export class BridgeConnection {
   /** The connection with which the link came up. It has already logged in. */
   readonly #first: ClientConnection;
   /** The connections for messages, by the number that the bridge has given them. */
   readonly #others = new Map<number, RemoteConnection>();
   readonly #bridge: Bridge<ForwardedMessage>;
   readonly #ports: RemoteConnectionPorts & Pick<BridgeConnectionPorts, 'keepTopics'>;
-  /**
-   * Reports to the link. `lost` is the last call, and does not follow `close`. Its last argument would name a message
-   * that has ended the connection, so it is always null here.
-   */
-  readonly #events: LinkTransportEvents;
+  readonly #events: BridgeEvents;
   /** Causes a turn when the bridge has work that no event triggers, such as the end of a pause. */
   readonly #timer: WakeTimer;
   /** Messages for the link. They are delivered at the end of the turn, not within the link's own calls. */
@@ -66,20 +73,19 @@ export class BridgeConnection implements LinkTransport {
     first: ClientConnection,
     bridge: Bridge<ForwardedMessage>,
     ports: BridgeConnectionPorts,
-    events: LinkTransportEvents,
+    events: BridgeEvents,
   ) {
     this.#first = first;
     this.#bridge = bridge;
-    const replies =
-      ports.replies &&
-      new ActiveMqReplies({
-        ...ports.replies,
-        clock: ports.clock,
-        // The bridge does not know these connections, so they need no number.
-        connect: (report) => new RemoteConnection(0, this.#ports, report),
-        report: (event) => this.#handleEvent(event),
-      });
-    this.#ports = { ...ports, replies };
+    const activeMqReplies = new ActiveMqReplies({
+      ...ports.replyOptions,
+      clock: ports.clock,
+      codec: ports.codec,
+      // The bridge does not know these connections, so they need no number.
+      connect: (report) => new RemoteConnection(0, this.#ports, report),
+      report: (event) => this.#handleEvent(event),
+    });
+    this.#ports = { ...ports, activeMqReplies };
     this.#events = events;
     this.#timer = new WakeTimer(ports.clock, () => this.#scheduleTurn());
     first.listen({
@@ -159,18 +165,21 @@ export class BridgeConnection implements LinkTransport {
       if (action.type === 'toLink') this.#messagesForLink.push(action.message);
       else if (action.type === 'subscribeToAdvisories') this.#subscribeToAdvisories();
       else if (action.type === 'keepTopics') this.#ports.keepTopics(action.topics);
-      else if (action.type === 'acknowledgeReply') this.#ports.replies?.acknowledge(action.delivery);
-      else {
-        const id = action.connection;
-        // Only these actions can be the first of a connection. Any other one for an unknown number is for a closed
-        // connection.
-        if (!this.#others.has(id) && ['send', 'begin', 'subscribe'].includes(action.type)) {
-          const clientId = action.type === 'subscribe' ? action.subscription.durableName : undefined;
-          this.#others.set(id, new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event), clientId));
-        }
-        this.#others.get(id)?.perform(action);
-      }
+      else if (action.type === 'acknowledgeReply') this.#ports.activeMqReplies.acknowledge(action.delivery);
+      else this.#connectionFor(action)?.perform(action);
     }
+  }
+
+  /** Opens the connection at its first action. undefined: the connection is closed already. */
+  #connectionFor(action: ConnectionAction<ForwardedMessage>): RemoteConnection | undefined {
+    const id = action.connection;
+    const known = this.#others.get(id);
+    // Only these actions can be the first of a connection.
+    if (known !== undefined || !['send', 'begin', 'subscribe'].includes(action.type)) return known;
+    const clientId = action.type === 'subscribe' ? action.subscription.durableName : undefined;
+    const opened = new RemoteConnection(id, this.#ports, (event) => this.#handleEvent(event), clientId);
+    this.#others.set(id, opened);
+    return opened;
   }
 
   #subscribeToAdvisories(): void {
@@ -181,13 +190,9 @@ export class BridgeConnection implements LinkTransport {
       // Makes ActiveMQ write the advisories as JSON, for which it needs the library XStream.
       ['transformation', 'jms-advisory-json'],
     ]);
-    // An empty transaction requests the receipt. If the SUBSCRIBE requested it, ActiveMQ would start the deliveries in
-    // a second step, which does not work for a pattern (see `RemoteConnection.#subscribe`).
-    this.#first.write('BEGIN', [['transaction', probe]]);
-    this.#first.write('ABORT', [
-      ['transaction', probe],
-      ['receipt', probe],
-    ]);
+    // If the SUBSCRIBE requested the receipt, ActiveMQ would start the deliveries in a second step, which does not work
+    // for a pattern.
+    requestReceipt(this.#first, probe, probe);
     this.#isProbing = true;
   }
 
@@ -204,6 +209,6 @@ export class BridgeConnection implements LinkTransport {
     this.#timer.cancel();
     this.#bridge.end(isRequested, this.#ports.clock.monotonicMs());
     for (const connection of this.#others.values()) connection.end();
-    this.#ports.replies?.end();
+    this.#ports.activeMqReplies.end();
   }
 }

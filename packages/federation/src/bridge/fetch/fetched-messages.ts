@@ -2,8 +2,8 @@ import { compareSeries } from '@lockstep/core';
 import type { TransferRefusal, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { BridgeAction, RemoteDelivery } from './bridge-types.ts';
-import { bridgeIncarnation } from './remote-demand-view.ts';
+import type { BridgeAction, RemoteDelivery } from '../bridge-types.ts';
+import { bridgeIncarnation } from '../remote-demand-view.ts';
 
 /** The result of a transfer. `refusal` null: the message is stored. */
 export interface TransferOutcome<M> {
@@ -111,12 +111,4 @@ export class FetchedMessages<M> {
       message: { type: 'handOver', series: this.#series, number, settled, creditKey, message },
     });
   }
-}
-
-/** Memory that a message uses besides its content. */
-const overheadBytes = 200;
-
-/** Estimates the bytes of memory that a message uses while the bridge holds it. */
-export function messageSize({ bytes }: Pick<RemoteDelivery<unknown>, 'bytes'>): number {
-  return bytes + overheadBytes;
 }

@@ -1,5 +1,4 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import type { ConnectionAction, RemoteDelivery, RemoteEvent } from '@lockstep/federation';
 import {
   bareName,
   destinationName,
@@ -12,7 +11,9 @@ import {
   unescapeNamePart,
 } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
-import { isLockstepTemporary } from '@lockstep/stomp-server';
+
+import type { ConnectionAction, RemoteDelivery, RemoteEvent } from '../bridge-types.ts';
+import type { RelayCodec } from '../connections/relay-codec.ts';
 
 type Event = RemoteEvent<ForwardedMessage>;
 
@@ -27,6 +28,7 @@ const addressesPerConnection = 500;
 const connectionsMax = 10;
 /** After a failure, requests go without a reply address for this long. */
 const pauseMs = 5000;
+/** The most unacknowledged replies of one address. */
 const prefetch = 100;
 /** Ends the owner in a temporary name as a session's id does, so that `homeBrokerOf` finds the broker behind it. */
 const sessionEnd = '-0000000000000000-0.';
@@ -37,6 +39,7 @@ export interface ActiveMqRepliesPorts {
   /** The bridge's id as a broker. */
   readonly peer: string;
   readonly clock: Clock;
+  readonly codec: Pick<RelayCodec, 'isLockstepTemporary'>;
   /** Whether the link brings messages here. If not, it creates no addresses. */
   readonly receives: boolean;
   /** Whether ActiveMQ can send map and object messages as JSON. */
@@ -73,13 +76,21 @@ interface Address {
  *   contains ActiveMQ's name. Replies find the link like those for another Lockstep broker, under any master.
  * - A requester here: the link creates a temporary destination there, its *address*, and passes on what arrives in it.
  *   Addresses end when the link goes down.
+ *
+ * For example, a request has `reply-to:/remote-temp-queue/1.a`. `prepare` subscribes to a new temporary queue at
+ * ActiveMQ, which creates it. After the receipt, the request goes with that queue as its `reply-to` (`addressOf`). A
+ * message in that queue is reported as a `reply` for /remote-temp-queue/1.a.
+ *
+ * Invariant: each `onReady` of `prepare` is called once: when its address exists, or has failed.
  */
 export class ActiveMqReplies {
   readonly #ports: ActiveMqRepliesPorts;
-  /** The oldest first. */
+  /** The oldest first. New addresses go to the last one. */
   #owners: Owner[] = [];
   readonly #bySubscription = new Map<string, Address>();
+  /** No address is created until then: see `pauseMs`. */
   #pausedUntilMs = 0;
+  /** Makes the ids of the subscriptions. */
   #count = 0;
 
   constructor(ports: ActiveMqRepliesPorts) {
@@ -107,8 +118,9 @@ export class ActiveMqReplies {
    * when that has succeeded or failed. A JMS client refuses to reply to a destination of which it has not heard.
    */
   prepare(replyTo: string, onReady: () => void): boolean {
-    const isOurs = isLockstepTemporary(replyTo) || !['', this.#ports.peer].includes(homeBrokerOf(replyTo));
-    if (!isOurs || !this.#ports.receives) return true;
+    const { codec, peer, receives } = this.#ports;
+    const isOurs = codec.isLockstepTemporary(replyTo) || !['', peer].includes(homeBrokerOf(replyTo));
+    if (!isOurs || !receives) return true;
     const known = this.#find(replyTo);
     if (known === undefined && this.#ports.clock.monotonicMs() < this.#pausedUntilMs) return true;
     const { waiting } = known ?? this.#create(replyTo);
@@ -123,11 +135,13 @@ export class ActiveMqReplies {
     return remoteName(replyTo, `${address.owner.session}:${address.number}`);
   }
 
+  /** Acknowledges a reply, unless its connection has ended. */
   acknowledge(delivery: RemoteDelivery<ForwardedMessage>): void {
     const owner = this.#bySubscription.get(delivery.subscription)?.owner;
     owner?.connection.perform({ type: 'acknowledge', connection: 0, delivery });
   }
 
+  /** The link is down. ActiveMQ deletes the addresses with their connections. */
   end(): void {
     for (const { connection } of this.#owners) connection.end();
   }
@@ -139,6 +153,7 @@ export class ActiveMqReplies {
     return recent.find(({ addresses }) => addresses.has(replyTo))?.addresses.get(replyTo);
   }
 
+  /** A SUBSCRIBE to a temporary name makes ActiveMQ create the destination. */
   #create(local: string): Address {
     let owner = this.#owners.at(-1);
     if (owner === undefined || owner.addresses.size >= addressesPerConnection) owner = this.#addOwner();
