@@ -34,6 +34,9 @@ export type {
   QueueDeclaration,
   StreamLimits,
 } from './model/declarations.ts';
+export { decodeDeclaration, encodeDeclaration } from './model/declaration-encoding.ts';
+export type { DeclarationTexts } from './model/declaration-encoding.ts';
+export { isClientDestination } from './model/destinations/client-id.ts';
 export type { MessageAttributes, MessageSchedule } from './model/attributes.ts';
 export type { LiveRecords } from './model/live-records.ts';
 export { readMessage, toDelivery, readMessageOrigin } from './model/read-message.ts';

@@ -208,7 +208,8 @@ t.test('an exclusive queue goes to a waiting consumer when the lease of its owne
     const { epoch } = bench.broker.replica.state.sequences.get('other')!;
     master.handleNodeMessage('other', { type: 'attach', epoch, attachedAt: 0, consumers: [], topics: [] });
     const request = { consumer: 1, destination: '/queue/n', prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-    if (isWanted) master.handleNodeMessage('other', { type: 'subscribe', ...request, attributes: null, binding: null });
+    if (isWanted)
+      master.handleNodeMessage('other', { type: 'subscribe', ...request, attributes: null, declaration: null });
     t.notOk(toOther().includes('subscribed'));
     master.expireLease('local', false);
     t.equal(toOther().includes('subscribed'), isWanted);

@@ -7,6 +7,7 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 import { AdvisoryEvents } from './topics/advisory-events.ts';
 import { BareSubscriptions } from './queues/bare-subscriptions.ts';
 import { DurableUnsubscribes } from './declarations/durable-unsubscribes.ts';
+import { SessionDeclarations } from './declarations/session-declarations.ts';
 import type { EdgeContext, EdgeOptions } from './edge-context.ts';
 import { IdPace } from './limits/id-pace.ts';
 import { KeyQuestions } from './keys/key-questions.ts';
@@ -44,6 +45,7 @@ export class EdgeParts implements EdgeContext {
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
+  readonly declarations: SessionDeclarations = new SessionDeclarations(this.outbox, this.consumers);
   readonly branches: OwnBranches = new OwnBranches(this, this.consumers, this.sequence);
   readonly localCopies: LocalCopySubscriptions = new LocalCopySubscriptions(this);
   readonly readers: StreamReaders;

@@ -15,7 +15,7 @@ import type {
   SubscriptionDetails,
   TopicStatus,
 } from '../model/status.ts';
-import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
+import { isSameDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage, NodePressure } from '../protocol/messages.ts';
@@ -103,9 +103,9 @@ export class Edge {
     localCopies.wakeAll();
   }
 
-  /** The number of this node's subscriptions to a single queue, for each of which the master has an entry. */
+  /** The number of this node's subscriptions to a single queue and of its declarations. The master has an entry for each. */
   get namedConsumers(): number {
-    return this.#parts.consumers.namedCount;
+    return this.#parts.consumers.namedCount + this.#parts.declarations.count;
   }
 
   /** The number of consumers that this node's patterns have, one for each of their queues. */
@@ -456,7 +456,7 @@ export class Edge {
     if (known.kind === 'binding' && known.topic !== request.destination) return 'moved';
     // The readers of a stream have selectors of their own.
     if (this.#parts.readers.sourcesOf(request) !== null) return 'none';
-    return isSameDeclaration(known, requestedDeclaration(bound)!) ? 'none' : 'replaced';
+    return isSameDeclaration(known, bound.declaration) ? 'none' : 'replaced';
   }
 
   /**

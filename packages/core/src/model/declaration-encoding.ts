@@ -1,11 +1,9 @@
-// The log, snapshots and the requests of nodes hold every declaration in the form of a binding: a key and three texts.
+// The log, snapshots and the frames of nodes hold every declaration in the form of a binding: a key and three texts.
 // Only this file knows how the kinds map to that form. A new kind needs a feature level, because earlier versions
 // would read it as the binding of a queue.
 
 import { chosenNameOf, inHostOf } from '@lockstep/kernel';
-import { noConsumerAttributes } from './consumer-attributes.ts';
-import type { ConsumerAttributes } from './consumer-attributes.ts';
-import type { Declaration, DeclaringScope } from './declarations.ts';
+import type { Declaration } from './declarations.ts';
 
 /** The texts of an encoded declaration. They have these meanings only for a binding. */
 export interface DeclarationTexts {
@@ -168,38 +166,6 @@ export function temporaryKey(login: string, chosen: string): string {
 /** True for the key of a declaration that does not define its queue. Such a key is not a destination. */
 export function isAuxiliaryKey(name: string): boolean {
   return auxiliaryPrefixes.some((prefix) => name.startsWith(prefix));
-}
-
-/** The fields of a `ConsumerRequest` with which a node asks the master to store a declaration. */
-export interface DeclaringRequest {
-  readonly destination: string;
-  readonly binding: DeclarationTexts | null;
-}
-
-export function requestDeclaration(declaration: Declaration): DeclaringRequest {
-  const { key, topic, selector, notFrom } = encodeDeclaration(declaration);
-  return { destination: key, binding: { topic, selector, notFrom } };
-}
-
-/**
- * Encodes the scope as the attributes of a consumer that only declares. It is written as a selector, which has no effect
- * there, because masters of every version read selectors.
- */
-export function scopeAttributes(scope: DeclaringScope): ConsumerAttributes | null {
-  return scope === 'any' ? null : { ...noConsumerAttributes, selector: scopeSelector(scope) };
-}
-
-export function requestedScope({ attributes }: { readonly attributes: ConsumerAttributes | null }): DeclaringScope {
-  return (['new', 'none'] as const).find((scope) => attributes?.selector === scopeSelector(scope)) ?? 'any';
-}
-
-function scopeSelector(scope: DeclaringScope): string {
-  return `scope = '${scope}'`;
-}
-
-/** Null: the request declares nothing. */
-export function requestedDeclaration({ destination, binding }: DeclaringRequest): Declaration | null {
-  return binding === null ? null : decodeDeclaration(destination, binding);
 }
 
 /**

@@ -82,6 +82,12 @@ export type Declaration<Kind extends DeclarationKind = DeclarationKind> = {
   [K in Kind]: { readonly kind: K; readonly queue: string } & FieldsByKind[K];
 }[Kind];
 
+/** An expiry or a stream as a client asks for it. The master stores it only if its queue is in the scope. */
+export type ScopedDeclaration = Declaration<'expiry' | 'stream'> & { readonly scope: DeclaringScope };
+
+/** A declaration that a node asks the master to store. */
+export type RequestedDeclaration = ScopedDeclaration | Declaration<Exclude<DeclarationKind, ScopedDeclaration['kind']>>;
+
 /**
  * True if the declaration says what kind of queue it is. A queue has at most one such declaration, and is deleted with
  * it. Removing another declaration deletes no message.

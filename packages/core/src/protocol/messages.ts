@@ -3,7 +3,7 @@ import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { EmptyReason } from '../model/pulls.ts';
 import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
-import type { DeclarationTexts } from '../model/declaration-encoding.ts';
+import type { RequestedDeclaration } from '../model/declarations.ts';
 import type { BranchOrder } from '../model/branches.ts';
 
 /**
@@ -46,10 +46,12 @@ export interface ConsumerRequest {
   /** Null: the default attributes, which is the usual case. */
   readonly attributes: ConsumerAttributes | null;
   /**
-   * What the log must hold before the consumer is served (`requestDeclaration`); null: nothing, which is the usual
-   * case.
+   * What the log must hold before the consumer is served; null: nothing, which is the usual case. `destination` is its
+   * `declarationKey`.
    */
-  readonly binding: DeclarationTexts | null;
+  readonly declaration: RequestedDeclaration | null;
+  /** Only for the claim of a client-id: the client's login, or null if it has not logged in. */
+  readonly login?: string | null;
   /**
    * How the client works through its messages. A session key: it handles one message at a time, across all consumers of
    * that session. `worker`: it handles several at the same time (`lockstep-worker`). Absent: with `ack:auto`.

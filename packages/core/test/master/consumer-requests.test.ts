@@ -7,8 +7,6 @@ import { defaultPolicy } from '../../src/model/destination-policy.ts';
 import type { ConsumerRequest } from '../../src/protocol/messages.ts';
 import { Timers } from '../../src/time/timers.ts';
 
-const binding = { topic: '/topic/a', selector: '', notFrom: '' };
-
 /** The queue has a consumer at node a. Returns the answers to a second SUBSCRIBE from `node`: at once, after `waitMs`, and after the first consumer has left. */
 function answers(queue: string, node: string, waitMs: number): readonly (string | undefined)[] {
   let nowMs = 0;
@@ -16,8 +14,9 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
   const timers = new Timers(() => nowMs);
   const connection = new EdgeConnection(node);
   connection.lastAttachedNode = { isAttached: true, collectMessages() {} } as unknown as AttachedNode;
+  const declaration = { kind: 'binding', queue, topic: '/topic/a', selector: '', notFrom: '' };
   const context = {
-    state: { declarations: new Map([[queue, { kind: 'binding', queue, ...binding, usedMs: 0 }]]) },
+    state: { declarations: new Map([[queue, { ...declaration, usedMs: 0 }]]) },
     options: { policyOf: () => defaultPolicy },
     changes: { isInFlight: () => false },
     dispatcher: { countConsumers: () => ({ consumers }), consumersOf: () => [{ receiver: { node: 'a' } }] },
@@ -26,7 +25,7 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
     scheduler: new Scheduler(timers, false),
   };
   const requests = new ConsumerRequests(context as never, { isDeclared: () => false } as never);
-  const request = { consumer: 7, destination: queue, binding } as unknown as ConsumerRequest;
+  const request = { consumer: 7, destination: queue, declaration } as unknown as ConsumerRequest;
   const answer = (): string | undefined => {
     requests.flush();
     const [message] = connection.takeMessages(0);

@@ -1,7 +1,6 @@
 import { assert, encodeText } from '@lockstep/kernel';
 import t from 'tap';
 import { commandType, commandVersion } from '../../src/model/commands/format.ts';
-import { requestDeclaration } from '../../src/model/declaration-encoding.ts';
 import type { MasterMessage } from '../../src/index.ts';
 import { MasterBench, attachedConsumer } from '../support/master-bench.ts';
 import type { TestNode } from '../support/master-bench.ts';
@@ -28,8 +27,8 @@ t.test('a SUBSCRIBE to an exclusive queue is refused only while the owner’s no
   const bench = new MasterBench({ wallMs: () => nowMs });
   const [a, b] = [bench.node('a'), bench.node('b')];
   reportOwner(a, 1, true);
-  const { binding } = requestDeclaration({ kind: 'exclusive', queue, owner: 'o', isAutoDelete: false });
-  a.sendToMaster({ type: 'subscribe', ...attachedConsumer(1, queue), binding });
+  const declaration = { kind: 'exclusive', queue, owner: 'o', isAutoDelete: false } as const;
+  a.sendToMaster({ type: 'subscribe', ...attachedConsumer(1, queue), declaration });
   t.same(answers(bench.rest(), 'a'), ['1 taken']);
   const pass = (): string[] => {
     nowMs += 10_000;
@@ -58,8 +57,8 @@ t.test('a client of a node that was away gets its exclusive queue again when the
       return answers(bench.rest(), 'b');
     };
     reportOwner(a, 1, true);
-    const { binding } = requestDeclaration({ kind: 'exclusive', queue, owner: 'o', isAutoDelete: false });
-    const consumer = { ...attachedConsumer(1, queue), binding };
+    const declaration = { kind: 'exclusive', queue, owner: 'o', isAutoDelete: false } as const;
+    const consumer = { ...attachedConsumer(1, queue), declaration };
     a.sendToMaster({ type: 'subscribe', ...consumer });
     t.same(answers(bench.rest(), 'a'), ['1 taken']);
     bench.mastership.handleNodeDetached('a');

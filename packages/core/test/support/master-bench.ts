@@ -219,7 +219,7 @@ export function attachedConsumer(
     prefetchBytes: 1 << 20,
     window: 0,
     attributes: null,
-    binding: null,
+    declaration: null,
     held,
   };
 }

@@ -27,6 +27,8 @@ import type { ChannelFrameWriter } from './channel-frame-writer.ts';
 import { SteppedTask } from './channel.ts';
 import { byte, bytes, encoded, flag, float, floatOr, list, nullable, number, oneOf, struct, text } from './fields.ts';
 import type { FrameField, Fields } from './fields.ts';
+import { packRequest, unpackRequest } from './packed-request.ts';
+import type { PackedRequest } from './packed-request.ts';
 
 /** The first message of a node on a channel. */
 export interface ChannelHello {
@@ -150,11 +152,11 @@ const refusal: FrameField<Refusal | null> = {
 };
 
 /** The fields of a request that follow `consumer`, `client` and `destination`. */
-const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'pull' | 'destination'>> = {
+const consumerTerms = struct<Omit<PackedRequest, 'consumer' | 'client' | 'pull' | 'destination'>>({
   prefetchMessages: number,
   prefetchBytes: number,
   window: number,
-  binding: nullable(struct({ topic: text, selector: text, notFrom: text })),
+  declaration: nullable(struct({ topic: text, selector: text, notFrom: text })),
   attributes: nullable(
     struct<ConsumerAttributes>({
       priority: float,
@@ -166,7 +168,7 @@ const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'pull'
       ackTimeoutMs: float,
     }),
   ),
-};
+});
 
 /** No destination has this name. */
 const pullMark = 'pull';
@@ -176,33 +178,30 @@ const pullMark = 'pull';
  * text, the client and the destination, where it otherwise has only the destination. The number 0 stands for the client
  * `worker`, because no session has that key. `pullMark` and `pull` can precede all that.
  */
-function consumerRequest<Rest>(
-  rest: FrameField<Rest>,
-): FrameField<Pick<ConsumerRequest, 'consumer' | 'client' | 'pull' | 'destination'> & Rest> {
-  return {
-    write(out, request) {
-      out.number(request.consumer);
-      if (request.pull !== undefined) {
-        out.text(pullMark);
-        out.number(request.pull);
-      }
-      if (request.client !== undefined) {
-        out.text('');
-        out.number(request.client === 'worker' ? 0 : request.client);
-      }
-      out.text(request.destination);
-      rest.write(out, request);
-    },
-    read(frame) {
-      const consumer = frame.number();
-      const mark = frame.text();
-      const pull = mark === pullMark ? { pull: frame.number() } : null;
-      const first = pull === null ? mark : frame.text();
-      if (first !== '') return { consumer, ...pull, destination: first, ...rest.read(frame) };
-      return { consumer, ...pull, client: frame.number() || 'worker', destination: frame.text(), ...rest.read(frame) };
-    },
-  };
-}
+const consumerRequest: FrameField<ConsumerRequest> = {
+  write(out, request) {
+    out.number(request.consumer);
+    if (request.pull !== undefined) {
+      out.text(pullMark);
+      out.number(request.pull);
+    }
+    if (request.client !== undefined) {
+      out.text('');
+      out.number(request.client === 'worker' ? 0 : request.client);
+    }
+    out.text(request.destination);
+    consumerTerms.write(out, packRequest(request));
+  },
+  read(frame) {
+    const consumer = frame.number();
+    const mark = frame.text();
+    const pull = mark === pullMark ? { pull: frame.number() } : null;
+    const first = pull === null ? mark : frame.text();
+    const client = first === '' ? { client: frame.number() || ('worker' as const) } : null;
+    const destination = client === null ? first : frame.text();
+    return unpackRequest({ consumer, ...pull, ...client, destination, ...consumerTerms.read(frame) });
+  },
+};
 
 /** An empty list follows the positions, because version 0.11.0 reads a second list there. */
 const held: FrameField<readonly number[]> = {
@@ -215,8 +214,13 @@ const held: FrameField<readonly number[]> = {
     return numbers.read(frame).length === 0 ? positions : frame.invalidate(positions);
   },
 };
-const attachedConsumer: FrameField<AttachedConsumer> = consumerRequest(struct({ ...consumerTerms, held }));
-const subscribeType: FrameField<'subscribe'> = { write() {}, read: () => 'subscribe' };
+const attachedConsumer: FrameField<AttachedConsumer> = {
+  write(out, consumer) {
+    consumerRequest.write(out, consumer);
+    held.write(out, consumer.held);
+  },
+  read: (frame) => ({ ...consumerRequest.read(frame), held: held.read(frame) }),
+};
 const texts = list(text);
 /** An empty text and the selectors can precede the topic. */
 const interest: FrameField<TopicInterest> = {
@@ -281,7 +285,10 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   propose: [4, propose],
   settle: [5, { number, canWait: flag, groups }],
   commit: [6, { number, session: number, sender: text, lastCompleted: number, commands, groups, branch }],
-  subscribe: [7, consumerRequest(struct({ type: subscribeType, ...consumerTerms }))],
+  subscribe: [
+    7,
+    { write: consumerRequest.write, read: (frame) => ({ type: 'subscribe', ...consumerRequest.read(frame) }) },
+  ],
   unsubscribe: [8, { consumer: number }],
   interest: [9, { write: interest.write, read: (frame) => ({ type: 'interest', ...interest.read(frame) }) }],
   publish: [10, { from: number, sender: text, ...published }],

@@ -291,7 +291,7 @@ t.test('a burst above the limit for unsent data closes the channel only if the m
 
 /** The attachment of a node with that many consumers. */
 function attachment(consumers: number): Extract<NodeMessage, { type: 'attach' }> {
-  const options = { prefetchMessages: 1, prefetchBytes: 1000, window: 0, attributes: null, binding: null };
+  const options = { prefetchMessages: 1, prefetchBytes: 1000, window: 0, attributes: null, declaration: null };
   const all = Array.from({ length: consumers }, (_, i) => {
     return { consumer: i, destination: `/queue/q${i % 100}`, ...options, held: [i] };
   });

@@ -1,6 +1,6 @@
 /** The frames with which a node declares something, as version 0.11.0 writes and reads them. */
 import { Broker, defaultBrokerOptions, noConsumerAttributes } from '@lockstep/core';
-import type { Edge, NodeMessage, Request, SubscriptionOptions } from '@lockstep/core';
+import type { ConsumerRequest, Edge, NodeMessage, Request, SubscriptionOptions } from '@lockstep/core';
 import { NetworkReader } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
@@ -134,4 +134,37 @@ t.test('declarations and subscriptions share their keys, and are reported and en
   accept(3);
   edge.flush([]);
   t.strictSame(edge.takeMessages().map(hexOf), ['0801', '0802', '0803']);
+});
+
+/** The frame of a `subscribe` with the packed fields as they are: `texts` are `topic`, `selector` and `notFrom`. */
+function readPacked(destination: string, texts: readonly string[], selector: string): unknown {
+  const [topic = '', boundSelector = '', notFrom = ''] = texts;
+  const binding = { kind: 'binding', queue: destination, topic, selector: boundSelector, notFrom } as const;
+  const request = { consumer: 1, destination, prefetchMessages: 1, prefetchBytes: 1, window: 0 };
+  const attributes = { ...noConsumerAttributes, priority: 5, selector };
+  return read(hexOf({ type: 'subscribe', ...request, declaration: texts.length === 0 ? null : binding, attributes }));
+}
+
+t.test('packed values that no node writes are read without loss', async (t) => {
+  const expiryKey = `/expiry/${queue}`;
+  t.hasStrict(readPacked(expiryKey, ['/expiry/', '', '1'], "scope = 'all'"), {
+    declaration: { kind: 'expiry', scope: 'any' },
+    attributes: { selector: "scope = 'all'" },
+  });
+  t.hasStrict(readPacked(expiryKey, ['/expiry/', '', '1'], "scope = 'none'"), {
+    declaration: { kind: 'expiry', scope: 'none' },
+    attributes: { priority: 5, selector: '' },
+  });
+  t.hasStrict(readPacked(expiryKey, ['/expiry/', '', 'soon'], "scope = 'new'"), {
+    declaration: { kind: 'binding', queue: expiryKey, topic: '/expiry/', notFrom: 'soon' },
+    attributes: { selector: "scope = 'new'" },
+  });
+  t.hasStrict(readPacked(queue, [], 'login IS NULL'), { login: undefined, attributes: { selector: 'login IS NULL' } });
+});
+
+t.test('claims of a client-id have the same login only if their selectors are the same', async (t) => {
+  const selectors = ['', 'login IS NULL', "login = ''", "login = 'a'", "login = '%61'", "login = '%'", 'a', "'"];
+  const claims = selectors.map((selector) => readPacked('/client/c', [], selector) as ConsumerRequest);
+  t.equal(new Set(claims.map(({ login }) => login)).size, selectors.length);
+  for (const { attributes } of claims) t.equal(attributes?.selector, '', 'the master compiles no selector');
 });

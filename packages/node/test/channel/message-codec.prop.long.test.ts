@@ -45,7 +45,7 @@ const subscription = {
   prefetchBytes: natural,
   window: natural,
   attributes: fc.option(consumerAttributes),
-  binding: fc.option(objectOf({ topic: text, selector: text, notFrom: text })),
+  declaration: fc.constant(null),
 };
 const group = { consumer: natural, destination: text, positions: naturals };
 const groups = fc.array(

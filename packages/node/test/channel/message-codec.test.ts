@@ -14,7 +14,7 @@ import {
 const bytes = Uint8Array.of(7, 8);
 const refusal = { code: 'store-full', message: 'f' } as const;
 const request = { consumer: 1, destination: 'q', prefetchMessages: 2, prefetchBytes: 300, window: 4 };
-const binding = { topic: 't', selector: 's', notFrom: 'n' };
+const declaration = { kind: 'binding', queue: 'q', topic: 't', selector: 's', notFrom: 'n' } as const;
 const attributes = {
   priority: 1,
   exclusive: true,
@@ -24,7 +24,7 @@ const attributes = {
   selector: 's',
   ackTimeoutMs: 5,
 };
-const attached = { ...request, binding: null, attributes: null, held: [5] };
+const attached = { ...request, declaration: null, attributes: null, held: [5] };
 const group = { consumer: 1, destination: 'q', positions: [2, 3] };
 const groups = [
   { ...group, outcome: 'return' },
@@ -47,11 +47,14 @@ const fromNode: readonly [NodeMessage, string][] = [
     '0601020173030102070800',
   ],
   [
-    { type: 'subscribe', ...request, binding, attributes },
+    { type: 'subscribe', ...request, declaration, attributes },
     '0701017102ac02040101740173016e013ff0000000000000014000000000000000bff0000000000000401000000000000001734014000000000000',
   ],
-  [{ type: 'subscribe', ...request, binding: null, attributes: null, client: 9 }, '07010009017102ac02040000'],
-  [{ type: 'subscribe', ...request, binding: null, attributes: null, client: 'worker' }, '07010000017102ac02040000'],
+  [{ type: 'subscribe', ...request, declaration: null, attributes: null, client: 9 }, '07010009017102ac02040000'],
+  [
+    { type: 'subscribe', ...request, declaration: null, attributes: null, client: 'worker' },
+    '07010000017102ac02040000',
+  ],
   [{ type: 'unsubscribe', consumer: 1 }, '0801'],
   [{ type: 'interest', topic: 't', consumers: 1 }, '09017401'],
   [{ type: 'publish', from: 1, sender: 's', ...published }, '0a01017302030174401000000000000001000106020708'],

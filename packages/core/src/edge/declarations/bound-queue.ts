@@ -1,12 +1,16 @@
 import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
-import { requestDeclaration } from '../../model/declaration-encoding.ts';
+import type { Declaration } from '../../model/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession, SubscribedSource } from '../sessions/edge-session.ts';
 
-type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'> & { readonly topic?: string };
+interface BoundQueue extends Pick<ConsumerRequest, 'destination' | 'attributes'> {
+  readonly declaration: Declaration<'binding' | 'exclusive' | 'auto-delete'>;
+  /** The topics of a durable subscription. */
+  readonly topic?: string;
+}
 
 /**
  * Whether the queue is bound to a topic that the session's client may not read. The check of the SUBSCRIBE does not
@@ -36,16 +40,14 @@ export function boundQueueOf(
     // The binding filters with the selector, so only matching messages enter the queue.
     const { selector, ...otherAttributes } = attributes ?? noConsumerAttributes;
     const queue = durableQueueOf(destination, name);
-    const request = requestDeclaration({ kind: 'binding', queue, topic: destination, selector, notFrom });
-    return { ...request, topic: destination, attributes: { ...otherAttributes, selector: '' } };
+    const declaration = { kind: 'binding', queue, topic: destination, selector, notFrom } as const;
+    return { destination: queue, declaration, topic: destination, attributes: { ...otherAttributes, selector: '' } };
   }
   const declared = session.declared?.get(destination);
-  if (declared !== undefined) return { ...requestDeclaration(declared), attributes };
+  if (declared !== undefined) return { destination, declaration: declared, attributes };
   const topic =
     virtualTopicOf(destination) ?? (options?.bindsQualified === true ? qualifiedTopicOf(destination) : null);
   if (topic === null) return null;
-  return {
-    ...requestDeclaration({ kind: 'binding', queue: destination, topic, selector: '', notFrom: '' }),
-    attributes,
-  };
+  const declaration = { kind: 'binding', queue: destination, topic, selector: '', notFrom: '' } as const;
+  return { destination, declaration, attributes };
 }

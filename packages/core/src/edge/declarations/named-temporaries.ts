@@ -1,6 +1,5 @@
 import { chosenNameOf, defaultHost, hostOf } from '@lockstep/kernel';
 
-import { requestDeclaration } from '../../model/declaration-encoding.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
 import type { Request } from '../../model/requests.ts';
 import { addTo, deleteFrom } from '../../state/declarations/set-index.ts';
@@ -10,9 +9,6 @@ import type { EdgeParts } from '../edge-parts.ts';
 import type { EdgeSession } from '../sessions/edge-session.ts';
 
 type TemporaryRequest = Extract<Request, { type: 'claimTemporary' | 'deleteTemporary' | 'listTemporaries' }>;
-
-/** Number of the subscriptions that only store a claim. */
-const claimingSubscription = -2;
 
 /** A session that has claimed a name. */
 interface Holder {
@@ -118,9 +114,7 @@ export class NamedTemporaries {
   #claim(session: EdgeSession, { token, destination, login }: Extract<Request, { type: 'claimTemporary' }>): void {
     const { owner } = session;
     if (!this.#holders.has(owner)) this.#holders.set(owner, { session, deleting: new Set() });
-    const declaring = requestDeclaration({ kind: 'temporary', queue: destination, login, owner });
-    const request = { ...declaring, prefetchMessages: 1, prefetchBytes: 1, window: 0, attributes: null };
-    this.#parts.consumers.add(session, request, claimingSubscription).token = token;
+    this.#parts.declarations.store(session, { kind: 'temporary', queue: destination, login, owner }, token);
   }
 
   #delete(

@@ -1,6 +1,4 @@
 import { qualifiedTopicOf } from '@lockstep/kernel';
-import { isClientDestination } from '../../model/destinations/client-id.ts';
-import { isAuxiliaryKey, requestedDeclaration } from '../../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../../model/copy-bytes.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
 import { Fifo } from '../../model/fifo.ts';
@@ -8,12 +6,14 @@ import { overloaded } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { EdgeMessage } from '../../protocol/messages.ts';
 import { isBoundToHiddenTopic } from '../declarations/bound-queue.ts';
+import type { SessionDeclaration } from '../declarations/session-declarations.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import type { EdgeSessions } from '../sessions/edge-sessions.ts';
 import type { PendingTopicRequest } from '../topics/pending-topic-requests.ts';
 import type { QueueSubscription } from '../queues/queue-subscription.ts';
 
 type Attached = Extract<EdgeMessage, { type: 'attached' }>;
+type ConsumerAnswer = Extract<EdgeMessage, { type: 'subscribed' | 'unsubscribed' }>;
 
 const noMaster = 'there is no master';
 
@@ -92,7 +92,7 @@ export class MasterAttachment {
   /** See `Edge.detach`. */
   close(effects: BrokerEffect[]): void {
     if (this.#phase === 'detached') return;
-    const { outbox, consumers, advisories, topicMessages } = this.#parts;
+    const { outbox, declarations, advisories, topicMessages } = this.#parts;
     this.#phase = 'detached';
     this.#number++;
     outbox.close();
@@ -102,10 +102,8 @@ export class MasterAttachment {
     // The next master may refuse what this one has accepted.
     this.#parts.sequence.accepted = 0;
     // The next attachment can list only granted client-ids, so the requests that still wait for one are refused.
-    for (const claim of consumers.pendingClaims()) {
-      this.#sessions.outcomes.answer(claim, overloaded('CONNECT'), effects);
-      consumers.remove(claim.key);
-    }
+    for (const claim of declarations.listWaitingClientIds())
+      this.#completeDeclaration(claim, overloaded('CONNECT'), effects);
     const waiting = this.#inbox;
     this.#inbox = new Fifo();
     for (let message = waiting.shift(); message !== undefined; message = waiting.shift()) {
@@ -174,8 +172,11 @@ export class MasterAttachment {
     this.#phase = 'attaching';
     settlements.flush();
     multiQueue.dropIdleBeforeAttachment();
-    const consumers = subscriptions.listForAttachment((consumer) => this.#answerLater(consumer));
-    for (const { consumer: key } of consumers) this.#answerLater(subscriptions.get(key)!);
+    const subscribed = subscriptions.listForAttachment((consumer) => this.#answerLater(consumer));
+    const declared = this.#parts.declarations.listForAttachment();
+    // The master handles the consumers in the order of their requests: an owner before its binding, for example.
+    const consumers = [...subscribed, ...declared].toSorted((one, other) => one.consumer - other.consumer);
+    for (const { consumer: key } of subscribed) this.#answerLater(subscriptions.get(key)!);
     this.#answeredByAttachment.push(...this.#parts.topicRequests.takeAll());
     const interests = [...topics.interests(), ...multiQueue.interests()];
     const { epoch } = sequence;
@@ -183,7 +184,7 @@ export class MasterAttachment {
     if (this.#parts.freeze.isOn || this.#parts.refusesConsumers) this.reportPressure();
     sequence.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
-    for (const { consumer: key } of consumers) subscriptions.reportAfterAttach(subscriptions.get(key)!);
+    for (const { consumer: key } of subscribed) subscriptions.reportAfterAttach(subscriptions.get(key)!);
     subscriptions.flush();
     this.#parts.pulls.restart();
   }
@@ -239,7 +240,7 @@ export class MasterAttachment {
       case 'grantEnded':
         return this.#parts.pulls.handleGrantEnded(message);
       case 'contested':
-        return consumers.handleContested(message.consumer, effects);
+        return this.#parts.declarations.handleContested(message.consumer, effects);
       case 'subscribed':
       case 'unsubscribed':
         this.#handleConsumerAnswer(message, effects);
@@ -259,7 +260,7 @@ export class MasterAttachment {
    * SUBSCRIBE gets the full check.
    */
   #checkAccessAfterBinding(consumer: QueueSubscription | undefined, effects: BrokerEffect[]): void {
-    if (consumer?.isOpen !== true || consumer.binding !== null) return;
+    if (consumer?.isOpen !== true || consumer.declaration !== null) return;
     const { destination, session } = consumer;
     if (qualifiedTopicOf(destination) !== null && isBoundToHiddenTopic(this.#parts, session, destination))
       this.#sessions.abandon(session, `${destination} is now bound to a topic that its user may not read`, effects);
@@ -282,46 +283,78 @@ export class MasterAttachment {
     localCopies.handleSynced(Infinity, effects);
   }
 
-  #handleConsumerAnswer(
-    message: Extract<EdgeMessage, { type: 'subscribed' | 'unsubscribed' }>,
-    effects: BrokerEffect[],
-  ): void {
-    const { consumers, localCopies } = this.#parts;
+  #handleConsumerAnswer(message: ConsumerAnswer, effects: BrokerEffect[]): void {
+    const { consumers } = this.#parts;
     const consumer = consumers.get(message.consumer);
-    if (consumer === undefined) return;
+    if (consumer === undefined) return this.#handleDeclarationAnswer(message, effects);
     if (message.type === 'unsubscribed') {
       // The receipt waits until the log has returned the client's messages.
       if (consumer.outstanding.length === 0) this.#sessions.outcomes.answer(consumer, null, effects);
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
-      if (message.refusal !== null && requestedDeclaration(consumer)?.kind === 'expiry')
-        this.#sessions.gate.refuseExpiry(consumer.session, message.refusal, effects);
       // The master has no room for one consumer of a pattern or a list. The subscription would silently miss that
       // queue, so its session ends.
-      else if (message.refusal?.code === 'store-full' && consumer.parent !== null && consumer.token === null)
+      if (message.refusal?.code === 'store-full' && consumer.parent !== null && consumer.token === null)
         this.#sessions.closeOverloaded(consumer.session.id, { ...message.refusal, code: 'refused' }, effects);
-      // The master has refused a consumer, and no request waits that could report the refusal. For example, another
-      // session was granted the client-id while this node was detached.
+      // The master has refused a consumer, and no request waits that could report the refusal.
       else if (message.refusal !== null && consumer.token === null)
         this.#sessions.abandon(consumer.session, message.refusal.message, effects);
-      // The master has granted a client-id. Earlier connections with that id may have made durable subscriptions, so
-      // the answer waits until this node has applied them.
-      const { session, token } = consumer;
-      if (message.refusal === null && token !== null && isClientDestination(consumer.destination)) {
-        consumer.token = null;
-        localCopies.whenSynced((later) => session.reply(token, null, later));
-      } else this.#sessions.outcomes.answer(consumer, message.refusal, effects);
+      this.#sessions.outcomes.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
-      else if (isAuxiliaryKey(consumer.destination)) consumers.end(consumer, 'clean');
       else consumers.reportDraining(consumer);
     }
   }
 
+  #handleDeclarationAnswer(message: ConsumerAnswer, effects: BrokerEffect[]): void {
+    const { declarations } = this.#parts;
+    const declaration = declarations.get(message.consumer);
+    if (declaration === undefined) return;
+    const hasEnded = declaration.state === 'ended';
+    if (message.type === 'subscribed' && !hasEnded) this.#completeDeclaration(declaration, message.refusal, effects);
+    else if (message.type === 'unsubscribed' && hasEnded) declarations.remove(declaration);
+  }
+
+  /** Passes the master's answer on to the session. */
+  #completeDeclaration(declaration: SessionDeclaration, refusal: Refusal | null, effects: BrokerEffect[]): void {
+    const { declarations } = this.#parts;
+    const { session, wanted, token, state } = declaration;
+    switch (wanted.kind) {
+      case 'stream':
+        this.#sessions.gate.completeStream(session, refusal);
+        break;
+      case 'expiry':
+        if (refusal !== null) this.#sessions.gate.refuseExpiry(session, refusal, effects);
+        break;
+      case 'temporary':
+        session.reply(token, refusal, effects);
+        break;
+      case 'durable-owner':
+        // No request waits that could report a refusal.
+        if (refusal !== null) this.#sessions.abandon(session, refusal.message, effects);
+        break;
+      case 'client-id':
+        if (state === 'waiting') this.#answerClaim(declaration, refusal, effects);
+        // Another session was granted the client-id while this node was detached.
+        else if (refusal !== null) this.#sessions.abandon(session, refusal.message, effects);
+    }
+    if (refusal === null) declarations.accept(declaration);
+    else declarations.remove(declaration);
+  }
+
+  /**
+   * Earlier connections with the client-id may have made durable subscriptions, so a grant waits until this node has
+   * applied them.
+   */
+  #answerClaim({ session, token }: SessionDeclaration, refusal: Refusal | null, effects: BrokerEffect[]): void {
+    if (refusal === null) this.#parts.localCopies.whenSynced((later) => session.reply(token, null, later));
+    else session.reply(token, refusal, effects);
+  }
+
   /** Answers the consumer's request together with the attachment. */
   #answerLater(consumer: QueueSubscription): void {
-    const { session, token, hasLeft, outstanding, binding } = consumer;
-    // A consumer with a binding gets its own answer from the master, once the queue is bound.
-    if (binding !== null && !hasLeft) return;
+    const { session, token, hasLeft, outstanding, declaration } = consumer;
+    // A consumer with a declaration gets its own answer from the master, once the log has the declaration.
+    if (declaration !== null && !hasLeft) return;
     if (token === null || (hasLeft && outstanding.length > 0)) return;
     consumer.token = null;
     this.#answeredByAttachment.push({ session, token });
@@ -334,6 +367,7 @@ export class MasterAttachment {
     this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
     this.#sessions.abandonAll(reason, effects);
     consumers.clear();
+    this.#parts.declarations.clear();
     topics.clear();
     localCopies.clear();
     multiQueue.clear();

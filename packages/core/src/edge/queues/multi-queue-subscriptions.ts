@@ -330,11 +330,11 @@ export class MultiQueueSubscriptions {
     if (subscription.patterns.length > 0) yield* this.#addMatching(subscription);
   }
 
-  #isKept(subscription: MultiQueueSubscription, { destination, attributes, binding }: QueueSubscription): boolean {
+  #isKept(subscription: MultiQueueSubscription, { destination, attributes, declaration }: QueueSubscription): boolean {
     const wanted = this.#attributesFor(subscription, destination);
     // A policy's `ackTimeout` gives attributes to a consumer that has asked for none.
     const isSame = wanted !== undefined && (wanted?.selector ?? '') === (attributes?.selector ?? '');
-    return this.#mayConsume(subscription, destination) && (isSame || binding !== null);
+    return this.#mayConsume(subscription, destination) && (isSame || declaration !== null);
   }
 
   *#endConsumers(
@@ -437,7 +437,7 @@ export class MultiQueueSubscriptions {
     const { links, declarations } = this.#context.state;
     const isOfOtherBroker = links.hasLinked && isVirtualTopicQueue(queue) && !declarations.keeps(queue);
     const bound = isOfOtherBroker && !subscription.names.has(queue) ? null : boundQueueOf(part, session);
-    const consumerRequest = { binding: null, window, ...part, ...bound };
+    const consumerRequest = { declaration: null, window, ...part, ...bound };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;
     consumers.set(queue, consumer);

@@ -1,6 +1,6 @@
 import { TransitMap } from '@lockstep/kernel';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
-import type { DeclarationTexts } from '../../model/declaration-encoding.ts';
+import type { RequestedDeclaration } from '../../model/declarations.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { ConsumerRequest, SettlementGroup } from '../../protocol/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
@@ -21,7 +21,7 @@ export interface PendingSettlements extends SettlementGroup {
 
 export interface NewConsumer
   extends
-    Omit<ConsumerRequest, 'consumer' | 'client' | 'pull'>,
+    Omit<ConsumerRequest, 'consumer' | 'client' | 'pull' | 'login'>,
     Pick<SessionSubscribeRequest, 'acknowledges' | 'isAckAutomatic' | 'isWorker' | 'pulls'> {
   /** The topics of a durable subscription. */
   readonly topic?: string;
@@ -48,7 +48,7 @@ export class QueueSubscription {
   readonly prefetchBytes: number;
   readonly window: number;
   readonly attributes: ConsumerAttributes | null;
-  readonly binding: DeclarationTexts | null;
+  readonly declaration: RequestedDeclaration | null;
   /** The client settles its messages itself. */
   readonly acknowledges: boolean;
   readonly isWorker: boolean;
@@ -114,7 +114,7 @@ export class QueueSubscription {
     this.prefetchBytes = request.prefetchBytes;
     this.window = request.window;
     this.attributes = request.attributes;
-    this.binding = request.binding;
+    this.declaration = request.declaration;
     this.acknowledges = request.acknowledges === true;
     this.isWorker = request.isWorker === true;
     this.pulls = request.pulls ?? null;

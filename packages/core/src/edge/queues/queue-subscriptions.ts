@@ -1,5 +1,3 @@
-import { isClientDestination } from '../../model/destinations/client-id.ts';
-import { isAuxiliaryKey } from '../../model/declaration-encoding.ts';
 import type { BrokerEffect, StoredDelivery } from '../../model/effects.ts';
 import { unpackDelivery, unseenDelivery } from '../../model/packed-delivery.ts';
 import { isLastDelivery } from '../../state/queues/last-delivery.ts';
@@ -23,7 +21,7 @@ export class QueueSubscriptions {
   readonly #settlements: SettlementBatch;
   readonly #byKey = new Map<ConsumerKey, QueueSubscription>();
   /** Consumers that ended since the last `flush`. The master learns of them after their settlements. */
-  #ended: QueueSubscription[] = [];
+  #ended: ConsumerKey[] = [];
   /** The messages that clients have kept since the last `flush`. */
   readonly #newlyKept = new Map<QueueSubscription, number[]>();
   #lastKey = 0;
@@ -44,8 +42,8 @@ export class QueueSubscriptions {
   add(session: EdgeSession, asked: NewConsumer, subscription: number): QueueSubscription {
     const isTimed = asked.acknowledges === true && asked.isAckAutomatic !== true;
     const request = isTimed ? this.#withAckTimeout(asked) : asked;
-    const { destination, prefetchMessages, prefetchBytes, window, attributes, binding } = request;
-    const key = ++this.#lastKey;
+    const { destination, prefetchMessages, prefetchBytes, window, attributes, declaration } = request;
+    const key = this.nextKey();
     const consumer = new QueueSubscription(key, session, subscription, request);
     this.#byKey.set(key, consumer);
     if (window === 0) this.#namedCount++;
@@ -57,10 +55,15 @@ export class QueueSubscriptions {
       destination,
       ...windows,
       attributes,
-      binding,
+      declaration,
       ...client,
     });
     return consumer;
+  }
+
+  /** Returns a key that no consumer of this process has had. */
+  nextKey(): ConsumerKey {
+    return ++this.#lastKey;
   }
 
   #describeClient({
@@ -93,16 +96,6 @@ export class QueueSubscriptions {
     return { ...request, attributes: { ...(attributes ?? noConsumerAttributes), ackTimeoutMs: ackTimeout } };
   }
 
-  confirmClient({ key: consumer }: QueueSubscription): void {
-    this.#context.outbox.send({ type: 'ownerConnected', consumer });
-  }
-
-  /** Another session has requested the client-id that this consumer holds. */
-  handleContested(key: ConsumerKey, effects: BrokerEffect[]): void {
-    const holder = this.#byKey.get(key);
-    if (holder?.isOpen === true) effects.push({ type: 'contested', session: holder.session.id });
-  }
-
   /** `only`: the positions that the consumer has lost; null: all. */
   handleRevoked(key: ConsumerKey, only: ReadonlySet<number> | null, effects: BrokerEffect[]): void {
     const consumer = this.#byKey.get(key);
@@ -113,13 +106,6 @@ export class QueueSubscriptions {
     const isLost = (position: number): boolean => only === null || only.has(position);
     const tags = parent?.tagsOf(consumer, isLost) ?? [...ledger.keys()].filter(isLost);
     effects.push({ type: 'revoked', session: session.id, subscription, tags });
-  }
-
-  /** Client-ids that the master has not granted yet. */
-  pendingClaims(): readonly QueueSubscription[] {
-    return [...this.#byKey.values()].filter(
-      ({ token, isOpen, destination }) => token !== null && isOpen && isClientDestination(destination),
-    );
   }
 
   /** The open subscriptions to the selected queues. */
@@ -172,7 +158,12 @@ export class QueueSubscriptions {
     this.#settlements.add(consumer, { outcome: 'return' }, held);
     consumer.ledger.clear();
     consumer.hasLeft = true;
-    this.#ended.push(consumer);
+    this.reportEnd(consumer.key);
+  }
+
+  /** The next `flush` tells the master that the consumer has ended. */
+  reportEnd(key: ConsumerKey): void {
+    this.#ended.push(key);
     this.#context.turns.add(this);
   }
 
@@ -200,7 +191,7 @@ export class QueueSubscriptions {
     for (const [{ key }, positions] of this.#newlyKept)
       this.#context.outbox.send({ type: 'keep', consumer: key, positions });
     this.#newlyKept.clear();
-    for (const { key } of this.#ended) this.#context.outbox.send({ type: 'unsubscribe', consumer: key });
+    for (const key of this.#ended) this.#context.outbox.send({ type: 'unsubscribe', consumer: key });
     this.#ended = [];
   }
 
@@ -278,7 +269,8 @@ export class QueueSubscriptions {
     this.#settledSinceAttach = [];
     const listed: AttachedConsumer[] = [];
     for (const consumer of this.#byKey.values()) {
-      const { key, hasLeft, destination, prefetchMessages, prefetchBytes, attributes, binding, outstanding } = consumer;
+      const { key, hasLeft, destination, prefetchMessages, prefetchBytes, attributes, declaration, outstanding } =
+        consumer;
       if (hasLeft && outstanding.length === 0) {
         this.remove(key);
         forgotten(consumer);
@@ -288,9 +280,9 @@ export class QueueSubscriptions {
       consumer.voidUnwritten();
       const held = consumer.listForMaster(this.#context.state.queues.get(destination)?.list);
       const [messages, window] = hasLeft || consumer.isDraining ? [0, 0] : [prefetchMessages, consumer.window];
-      const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
+      const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, declaration };
       listed.push({ consumer: key, ...request, ...this.#describeClient(consumer), held });
-      if (hasLeft) this.#ended.push(consumer);
+      if (hasLeft) this.#ended.push(key);
     }
     return listed;
   }
@@ -368,7 +360,6 @@ export class QueueSubscriptions {
     for (const consumer of this.#byKey.values()) {
       const { destination, isOpen, key, session, subscription } = consumer;
       if ((queue !== null && destination !== queue) || !isOpen) continue;
-      if (isClientDestination(destination) || isAuxiliaryKey(destination)) continue;
       const waiting = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
       const about = { session: session.id, destination, subscription, consumer: key };
       yield { ...about, unsettled: consumer.unacknowledged, ...waiting };

@@ -160,6 +160,7 @@ export class EdgeSessions {
     this.#sessions.delete(session.id);
     this.gate.endSession(session);
     this.#parts.advisories.endSession(session.id);
+    this.#parts.declarations.endSession(session);
     this.#subscriptions.end(session, how);
     this.temporaries.endSession(session);
     this.#parts.branches.endSession(session);

@@ -8,7 +8,6 @@ import {
   virtualTopicOf,
 } from '@lockstep/kernel';
 
-import { requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
 import type { Declaration } from '../../model/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { addAmount, subtractAmount } from '../../model/destinations/queue-amounts.ts';
@@ -20,11 +19,6 @@ import { boundQueueOf, findNewlyBound } from '../declarations/bound-queue.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import { copyRequest } from './edge-session.ts';
 import type { EdgeSession } from './edge-session.ts';
-
-/** Number of the subscriptions that declare a stream. */
-const declaringSubscription = -1;
-/** Token of the request that declares a stream. The tokens of clients' requests start at 1. */
-const declaringToken = -2;
 
 export interface GatedSessions {
   handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void;
@@ -105,6 +99,15 @@ export class RequestGate {
     const refusal = { code, message: `x-expires: ${message}` };
     if (expiry === null || expiry.isInTransaction) this.#sessions.close(session, refusal, effects);
     else expiry.refusal = refusal;
+  }
+
+  /**
+   * The master has answered the declaration of a stream. If it has stored the declaration, the gate opens once this
+   * node has applied it.
+   */
+  completeStream(session: EdgeSession, refusal: Refusal | null): void {
+    if (refusal === null) this.#parts.localCopies.whenSynced(() => this.#open(session, null));
+    else this.#open(session, refusal);
   }
 
   get hasWork(): boolean {
@@ -226,11 +229,10 @@ export class RequestGate {
   }
 
   #declare(session: EdgeSession, request: StreamRequest, stream: Declaration<'stream'>): void {
-    this.#close(session, declaringToken, null).first = copyRequest(request);
-    const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
+    this.#gateOf(session).first = copyRequest(request);
+    session.gate = 'closed';
     const scope = (request.type === 'commit' ? undefined : request.stream?.scope) ?? 'any';
-    const declaring = { ...requestDeclaration(stream), ...window, attributes: scopeAttributes(scope) };
-    this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
+    this.#parts.declarations.store(session, { ...stream, scope });
   }
 
   /**
@@ -299,7 +301,6 @@ export class RequestGate {
     gate.tokens.add(awaited);
     gate.changing = changing;
     session.gate = 'closed';
-    const open = (refusal: Refusal | null): void => this.#open(session, refusal);
     session.onReply = (token, refusal) => {
       if (gate.rerouting.delete(token) && refusal === null) {
         this.#parts.localCopies.whenSynced((later) => session.reply(token, null, later));
@@ -307,11 +308,8 @@ export class RequestGate {
       }
       if (!gate.tokens.delete(token) || gate.tokens.size > 0) return true;
       session.onReply = null;
-      if (token !== declaringToken) open(null);
-      else if (refusal !== null) open(refusal);
-      // The master has stored the stream's declaration. The gate opens once this node has applied it.
-      else this.#parts.localCopies.whenSynced(() => open(null));
-      return token !== declaringToken;
+      this.#open(session, null);
+      return true;
     };
     return gate;
   }

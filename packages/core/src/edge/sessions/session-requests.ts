@@ -127,7 +127,7 @@ export class SessionRequests {
         return this.#registerOwner(session, request, effects);
       case 'claim':
         session.client = request.clientId;
-        return this.#subscriptions.claim(session, request);
+        return this.#parts.declarations.claimClientId(session, request);
       case 'expireQueue':
         return this.#subscriptions.expireQueue(session, request);
       case 'declareStream':
@@ -135,7 +135,7 @@ export class SessionRequests {
       case 'cancelDelayed':
         return this.#parts.cancellations.start(session, request);
       case 'confirmClient':
-        return this.#subscriptions.confirmClient(session);
+        return this.#parts.declarations.confirmClient(session);
       case 'askKey':
         return this.#askKey(session, request, effects);
       case 'catchUp':

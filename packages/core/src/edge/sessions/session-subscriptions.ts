@@ -1,10 +1,9 @@
 import { defaultHost, durableQueueName, hostOf, inHost, isForwardQueue, isTopic, memorySteps } from '@lockstep/kernel';
 
-import { clientDestination, ownerAttributes } from '../../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
 import { consumerDeclaration } from '../../model/declarations.ts';
-import type { Declaration, DeclaringScope } from '../../model/declarations.ts';
-import { isSameDeclaration, requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import { isSameDeclaration } from '../../model/declaration-encoding.ts';
 import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import {
   badDestination,
@@ -37,11 +36,9 @@ export type SessionSubscription =
   | MultiQueueSubscription
   | LocalCopySubscription;
 
-/** Number of the subscriptions that claim the client-id or store a declaration. Sessions number theirs from 1. */
-const internalSubscription = 0;
 /**
  * While memory is short, a session may subscribe to a pattern or a list of queues only if it has fewer subscriptions
- * than this.
+ * than this. Its client-id counts as one.
  */
 const workerListsMax = 4;
 /** The most claims to one durable subscription. Further successors still get in by their groups. */
@@ -61,33 +58,6 @@ export class SessionSubscriptions {
     let subscriptions = this.#bySession.get(session);
     if (subscriptions === undefined) this.#bySession.set(session, (subscriptions = new Map()));
     return subscriptions;
-  }
-
-  /**
-   * Asks the master for a client-id. The rest of the node treats the claim as a subscription that never receives a
-   * message.
-   */
-  claim(
-    session: EdgeSession,
-    { token, clientId, login, isGuest, host = defaultHost }: Extract<Request, { type: 'claim' }>,
-  ): void {
-    const consumerRequest = {
-      destination: inHost(host, clientDestination(clientId, isGuest)),
-      prefetchMessages: 1,
-      prefetchBytes: 1,
-      attributes: ownerAttributes(login),
-      window: 0,
-      binding: null,
-    };
-    const consumer = this.#parts.consumers.add(session, consumerRequest, internalSubscription);
-    consumer.token = token;
-    this.of(session).set(internalSubscription, consumer);
-  }
-
-  /** Confirms that the session's client is connected, so that no other session gets its client-id. */
-  confirmClient(session: EdgeSession): void {
-    const consumer = this.of(session).get(internalSubscription);
-    if (consumer?.kind === 'queue') this.#parts.consumers.confirmClient(consumer);
   }
 
   /** The client's read permissions have changed. */
@@ -140,7 +110,8 @@ export class SessionSubscriptions {
     if (request.options?.browser === true || this.#parts.readers.sourcesOf(request) !== null) return false;
     const bound = boundQueueOf(request, session);
     if (bound === null && parts.some(isTopic)) return false;
-    return (parts.length === 1 && !hasWildcard(parts[0]!)) || bound !== null || this.of(session).size < workerListsMax;
+    const count = this.of(session).size + (this.#parts.declarations.hasClientId(session) ? 1 : 0);
+    return (parts.length === 1 && !hasWildcard(parts[0]!)) || bound !== null || count < workerListsMax;
   }
 
   #add(session: EdgeSession, request: SessionSubscribeRequest, parts: readonly string[]): Refusal | null {
@@ -171,7 +142,7 @@ export class SessionSubscriptions {
       this.#subscribeToSeveral(session, request, queues);
       return null;
     }
-    const consumerRequest = { binding: null, window: 0, ...request, ...bound };
+    const consumerRequest = { declaration: null, window: 0, ...request, ...bound };
     if (bound !== null) this.#claimDurable(session, bound.destination, options);
     const consumer = this.#parts.consumers.add(session, consumerRequest, subscription);
     consumer.token = request.token;
@@ -262,7 +233,7 @@ export class SessionSubscriptions {
     const { declarations } = this.#parts.state;
     const login = options.owner;
     const groups = options.ownerGroups?.toSorted();
-    const claim: Declaration = { kind: 'durable-owner', queue, login, ...(groups && { groups }) };
+    const claim: Declaration<'durable-owner'> = { kind: 'durable-owner', queue, login, ...(groups && { groups }) };
     const claims = declarations.ownersOf(queue);
     if (claims.length > 0) {
       const own = claims.find((one) => one.login === login);
@@ -272,7 +243,7 @@ export class SessionSubscriptions {
     // A subscription without an owner comes from an earlier version, which stored none. It may belong to a user, so an
     // anonymous client must not become its owner.
     if (login === '' && declarations.get(queue) !== undefined) return;
-    this.#store(session, claim);
+    this.#parts.declarations.store(session, claim);
   }
 
   /**
@@ -284,14 +255,7 @@ export class SessionSubscriptions {
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
     const isVoid = onlyIfNew ? exists : session.lastSubscribe === 'refused';
     if (isVoid || session.acceptance !== 'accepting' || declarations.isLockedFor(session.owner, queue)) return;
-    this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
-  }
-
-  /** Has the master store a declaration, by a subscription that ends as soon as the master has answered. */
-  #store(session: EdgeSession, declaration: Declaration, scope: DeclaringScope = 'any'): void {
-    const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-    const request = { ...requestDeclaration(declaration), ...window, attributes: scopeAttributes(scope) };
-    this.#parts.consumers.add(session, request, internalSubscription);
+    this.#parts.declarations.store(session, { kind: 'expiry', queue, unusedMs, scope: onlyIfNew ? 'new' : 'any' });
   }
 
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */

@@ -1,6 +1,6 @@
-import { isClientDestination, isSameOwner } from '../../model/destinations/client-id.ts';
+import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
-import type { AttachedConsumer } from '../../protocol/messages.ts';
+import type { AttachedConsumer, ConsumerRequest } from '../../protocol/messages.ts';
 import type { AttachedNode } from '../nodes/attached-node.ts';
 import { clientIdInUse } from '../../model/refusals.ts';
 import type { MasterContext } from '../master-context.ts';
@@ -23,13 +23,16 @@ export class ClientIds {
   readonly #owners = new WeakSet<DispatchConsumer>();
   /** The consumers that have asked for a client-id and have no answer yet, oldest first. */
   readonly #claims = new Set<DispatchConsumer>();
+  /** The login of each owner and claim. */
+  readonly #logins = new WeakMap<DispatchConsumer, ConsumerRequest['login']>();
 
   constructor(context: MasterContext) {
     this.#context = context;
   }
 
   /** Asks for the client-id of this consumer. Its node gets the answer later, in a `subscribed` message. */
-  claim(consumer: DispatchConsumer): void {
+  claim(consumer: DispatchConsumer, login: ConsumerRequest['login']): void {
+    this.#logins.set(consumer, login);
     this.#claims.add(consumer);
     this.#context.scheduler.wake(this);
     this.#checkOwner(destinationOf(consumer));
@@ -40,12 +43,13 @@ export class ClientIds {
    * node was detached; the reported owner is then refused.
    */
   resume({ consumers }: AttachedNode, attached: readonly AttachedConsumer[]): void {
-    for (const { consumer: key, destination, prefetchMessages } of attached) {
+    for (const { consumer: key, destination, prefetchMessages, login } of attached) {
       const consumer = isClientDestination(destination) ? consumers.get(key) : undefined;
       // A node reports a consumer without a prefetch window if that consumer is leaving. Its client is giving the
       // client-id up, and must not keep it from another client.
       const isLeaving = prefetchMessages === 0;
       if (consumer === undefined || isLeaving) continue;
+      this.#logins.set(consumer, login);
       const owner = this.#ownerOf(destination);
       if (owner === undefined) this.#owners.add(consumer);
       else if (owner !== consumer) this.#refuse(consumer);
@@ -105,8 +109,7 @@ export class ClientIds {
     let isContested = false;
     for (const claim of this.#claims) {
       if (destinationOf(claim) !== name) continue;
-      // The attributes of these consumers hold the logins of their clients.
-      if (isSameOwner(claim.attributes, owner.attributes)) isContested = true;
+      if (this.#logins.get(claim) === this.#logins.get(owner)) isContested = true;
       else this.#refuse(claim);
     }
     if (isContested) this.#context.connections.of(owner.receiver.node).send({ type: 'contested', consumer: owner.key });

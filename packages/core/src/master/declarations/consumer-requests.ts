@@ -1,13 +1,8 @@
 import { isNamedQueue, isSharedSubscription, isTopicBacklog, qualifiedTopicOf } from '@lockstep/kernel';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import type { Refusal } from '../../model/requests.ts';
-import type { Declaration } from '../../model/declarations.ts';
-import {
-  declarationKey,
-  isSameDeclaration,
-  requestedDeclaration,
-  requestedScope,
-} from '../../model/declaration-encoding.ts';
+import type { Declaration, ScopedDeclaration } from '../../model/declarations.ts';
+import { declarationKey, isSameDeclaration } from '../../model/declaration-encoding.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import type { Cancel } from '../../time/timers.ts';
 import type { NetCost } from '../limits/net-cost.ts';
@@ -62,7 +57,7 @@ interface Pending {
 /**
  * Handles the SUBSCRIBEs that need a declaration in the log before their consumer may exist, and the removal of durable
  * subscriptions. Such a SUBSCRIBE binds its queue to a topic, or makes it exclusive, auto-delete or a stream. A node
- * also uses a consumer that never gets messages to store an owner or an expiry (`model/declaration-encoding.ts`).
+ * also uses a consumer that never gets messages to store an owner or an expiry (`SessionDeclarations`).
  *
  * A request is decided anew in each turn, from the state alone, until it is answered. For example, a client creates a
  * durable subscription. The first try proposes the binding. The next ones wait while that is in flight. Then a try
@@ -91,8 +86,8 @@ export class ConsumerRequests {
    * True if the request must go to `subscribe` of this class: it declares or binds its queue, the queue is declared
    * already, or a change of the queue's declaration is in flight.
    */
-  mustHandle({ destination, binding }: ConsumerRequest): boolean {
-    if (binding !== null || this.#declared.isDeclared(destination, null)) return true;
+  mustHandle({ destination, declaration }: ConsumerRequest): boolean {
+    if (declaration !== null || this.#declared.isDeclared(destination, null)) return true;
     return isNamedQueue(destination) && this.#context.changes.isInFlight(destination);
   }
 
@@ -107,13 +102,13 @@ export class ConsumerRequests {
 
   /**
    * Handles the consumers with which a node attached. A consumer that was not ready (`isReady`) becomes a pending
-   * request. A ready consumer with a binding is confirmed again, because the node may have missed the first answer.
+   * request. A ready consumer with a declaration is confirmed again, because the node may have missed the first answer.
    */
   resume(connection: EdgeConnection, attachedNode: AttachedNode, consumers: readonly AttachedConsumer[]): void {
     for (const consumerRequest of consumers) {
-      const { binding, consumer } = consumerRequest;
+      const { declaration, consumer } = consumerRequest;
       if (!attachedNode.consumers.has(consumer)) this.#add(connection, attachedNode, consumerRequest, true);
-      else if (binding !== null) connection.send({ type: 'subscribed', consumer, refusal: null });
+      else if (declaration !== null) connection.send({ type: 'subscribed', consumer, refusal: null });
     }
   }
 
@@ -145,11 +140,9 @@ export class ConsumerRequests {
    * Whether a consumer that an attaching node reports can be restored at once. That is so if the log already has the
    * declaration that the consumer requests, or if the consumer is leaving and only waits for its last settlements.
    */
-  isReady(consumer: AttachedConsumer): boolean {
-    const { destination, prefetchMessages } = consumer;
+  isReady({ destination, prefetchMessages, declaration: wanted }: AttachedConsumer): boolean {
     const isLeaving = prefetchMessages === 0;
     if (isLeaving) return true;
-    const wanted = requestedDeclaration(consumer);
     const declared = this.#declared;
     if (declared.isDeclared(destination, wanted)) return declared.decide(destination, wanted, true) === 'take';
     if (wanted === null) return true;
@@ -213,15 +206,14 @@ export class ConsumerRequests {
    * consumer's `destination` is the key of the declaration, which for a binding is the name of its queue.
    */
   #trySubscribe(pending: Pending, consumerRequest: ConsumerRequest): boolean {
-    const queue = consumerRequest.destination;
+    const { destination: queue, declaration: wanted } = consumerRequest;
     const { changes } = this.#context;
     const declared = this.#declared;
     if (changes.isInFlight(queue)) return false;
-    const wanted = requestedDeclaration(consumerRequest);
     if (wanted?.kind === 'stream') return this.#tryStream(pending, consumerRequest, wanted);
     if (wanted?.kind === 'temporary') return this.#tryClaim(pending, consumerRequest, wanted);
     // A user who may not set `x-expires` for this queue still gets its consumer, without the expiry.
-    if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, requestedScope(consumerRequest))) {
+    if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, wanted.scope)) {
       this.#answer(pending, consumerRequest, null);
       return true;
     }
@@ -265,7 +257,11 @@ export class ConsumerRequests {
   }
 
   /** Handles a consumer that only declares a stream. */
-  #tryStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
+  #tryStream(
+    pending: Pending,
+    consumerRequest: ConsumerRequest,
+    wanted: ScopedDeclaration & Declaration<'stream'>,
+  ): boolean {
     const { changes, state, proposer } = this.#context;
     const { queue, topic } = wanted;
     // A queue with messages may be refused as a stream. That includes the messages of SENDs that were proposed before
@@ -273,7 +269,7 @@ export class ConsumerRequests {
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
     // `take`: nothing is to be declared. Otherwise the answer is the declaration to propose, or a refusal.
-    const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
+    const answer = this.#declared.decideStream(wanted, wanted.scope);
     const needsDeclaration = answer !== 'take' && 'kind' in answer;
     if (needsDeclaration) return this.#declare(pending, consumerRequest, answer);
     // A stream that collects a topic also needs its binding.

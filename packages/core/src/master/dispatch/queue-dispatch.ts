@@ -1,5 +1,4 @@
 import { assert } from '@lockstep/kernel';
-import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import { packDelivery, unseenDelivery } from '../../model/packed-delivery.ts';
 import type { MessageListView } from '../../state/messages/message-list.ts';
@@ -91,9 +90,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Returns the view of the queue for a new consumer with that selector: see `SelectorViews.join`. */
   joinView(selector: string): SelectorView {
-    // For a client-id queue the selector names its owner (`ownerAttributes`). It must not be compiled: such a queue has
-    // no messages.
-    return this.picker.views.join(isClientDestination(this.queue.name) ? '' : selector);
+    return this.picker.views.join(selector);
   }
 
   /** Stops its timers; the queue dispatch is not used afterwards. */

@@ -159,7 +159,8 @@ export class NodeConsumers {
       consumer.dispatch.inFlight.replaceUnacknowledged(consumer, positions);
     // A node reports a consumer without a prefetch window if that consumer only waits for its last settlements.
     consumer.isClosing = request.prefetchMessages === 0;
-    this.#awaited.noteReported(attachedNode.epoch, request.destination, consumer.attributes.selector);
+    if (!isConditional(request))
+      this.#awaited.noteReported(attachedNode.epoch, request.destination, consumer.attributes.selector);
     return consumer;
   }
 
@@ -190,4 +191,12 @@ export class NodeConsumers {
     consumer.pull?.noteRegistering(consumer, true);
     for (const registration of missing) this.#registrations.scheduleCheck(attachedNode, registration);
   }
+}
+
+/**
+ * True for the claim of a client-id, and for a declaration that applies only to some queues. Such a consumer, like one
+ * with a selector, cannot stand in for the consumers of other nodes.
+ */
+function isConditional({ login, declaration }: ConsumerRequest): boolean {
+  return login !== undefined || (declaration !== null && 'scope' in declaration && declaration.scope !== 'any');
 }

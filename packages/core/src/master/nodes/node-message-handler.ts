@@ -279,7 +279,7 @@ export class NodeMessageHandler {
       ? attachedNode.consumers.get(request.consumer)
       : undefined;
     // The claim of a client-id is answered only when it is granted or refused.
-    if (consumer !== undefined) this.#parts.clientIds.claim(consumer);
+    if (consumer !== undefined) this.#parts.clientIds.claim(consumer, request.login);
     else connection.send({ type: 'subscribed', consumer: request.consumer, refusal: null });
     return 'accepted';
   }

@@ -111,7 +111,7 @@ export class Schedules implements ConsumerNode {
       if (this.#consumers.has(destination)) continue;
       const limits = { prefetchMessages: runningSchedulesMax, prefetchBytes: runningBytesMax };
       const request = { consumer: this.#consumers.size, destination, ...limits };
-      const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
+      const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, declaration: null });
       consumer.dispatch.line.start(consumer);
       this.#consumers.set(destination, consumer);
     }

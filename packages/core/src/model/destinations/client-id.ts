@@ -1,6 +1,4 @@
 import { bareName, destinationName, isOfKind } from '@lockstep/kernel';
-import { noConsumerAttributes } from '../consumer-attributes.ts';
-import type { ConsumerAttributes } from '../consumer-attributes.ts';
 
 /** No header can contain this character, and so no client-id can. */
 const guestMark = '\u0000';
@@ -21,20 +19,4 @@ export function isClientDestination(destination: string): boolean {
 export function parseClientDestination(destination: string): string {
   const clientId = bareName(destination);
   return clientId.startsWith(guestMark) ? clientId.slice(guestMark.length) : clientId;
-}
-
-/**
- * Encodes the owner of a client-id as consumer attributes. The owner is written as a selector, because that is an
- * attribute that masters of every version read and keep. The selector filters nothing, since the queue of a client-id
- * has no messages.
- */
-export function ownerAttributes(login: string | undefined): ConsumerAttributes {
-  const selector =
-    login === undefined ? 'login IS NULL' : `login = '${encodeURIComponent(login).replaceAll("'", '%27')}'`;
-  return { ...noConsumerAttributes, selector };
-}
-
-/** Compares two results of `ownerAttributes`. */
-export function isSameOwner(one: ConsumerAttributes, other: ConsumerAttributes): boolean {
-  return one.selector === other.selector;
 }

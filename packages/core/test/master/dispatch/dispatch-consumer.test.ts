@@ -30,7 +30,7 @@ function startDispatcher(positions: readonly number[] = []) {
     prefetchBytes: 1000,
     window: 0,
     attributes: null,
-    binding: null,
+    declaration: null,
   };
   const receiver = {
     node: 'a',

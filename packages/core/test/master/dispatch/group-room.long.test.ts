@@ -21,7 +21,7 @@ t.test('the groups of all queues together level off, and a queue with few groups
   const queues = [10, 12_000, 12_000, 12_000].map((groups, key) => {
     const destination = `/queue/${key}`;
     const window = { prefetchMessages: 1, prefetchBytes: 1000, window: 0 };
-    const request = { consumer: key, destination, ...window, attributes: null, binding: null };
+    const request = { consumer: key, destination, ...window, attributes: null, declaration: null };
     const consumer = dispatcher.subscribe(receiver, request);
     consumer.dispatch.line.start(consumer);
     const queue = state.messages.queue(destination);

@@ -228,7 +228,7 @@ export class LinkConsumers implements ConsumerNode {
       prefetchMessages: 1,
       prefetchBytes: 1,
       window: 0,
-      binding: null,
+      declaration: null,
     };
     const consumer = this.#ports.dispatcher.subscribeLink(
       this,
