@@ -1,9 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 
-import { priorityMax } from '@lockstep/core';
-import type { AdvisoryEvent, ConsumerAttributes, MasterMessage, MessageAttributes, NodeMessage } from '@lockstep/core';
+import type { NodeMessage } from '@lockstep/core';
 import { NetworkReader } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
 import { FrameReader } from '@lockstep/raft-log';
 import { concatBytes, fc } from '@lockstep/testkit';
 import t from 'tap';
@@ -16,197 +14,7 @@ import {
   writeMasterMessage,
   writeNodeMessage,
 } from '../../src/channel/message-codec.ts';
-
-const natural = fc.oneof(
-  fc.nat({ max: 300 }),
-  fc.maxSafeNat(),
-  fc.constantFrom(2 ** 28 - 1, 2 ** 28, 2 ** 35, Number.MAX_SAFE_INTEGER),
-);
-const text = fc.string({ unit: 'binary', maxLength: 40 });
-/** Some of them are so long that the writer does not copy them. */
-const bytes = fc.oneof(
-  fc.uint8Array({ maxLength: 50 }),
-  fc.nat({ max: 20_000 }).map((length) => new Uint8Array(length).fill(length)),
-);
-const naturals = fc.array(natural, { maxLength: 8 });
-const consumerAttributes = objectOf<ConsumerAttributes>({
-  priority: fc.integer(),
-  exclusive: fc.boolean(),
-  maxDeliveries: fc.option(fc.nat()),
-  redeliveryDelayMs: fc.option(fc.nat()),
-  redeliveryBackoff: fc.option(fc.nat().map((tenths) => tenths / 10)),
-  selector: text,
-  ackTimeoutMs: natural,
-});
-const subscription = {
-  consumer: natural,
-  destination: text.map((name) => `/${name}`),
-  prefetchMessages: natural,
-  prefetchBytes: natural,
-  window: natural,
-  attributes: fc.option(consumerAttributes),
-  declaration: fc.constant(null),
-};
-const group = { consumer: natural, destination: text, positions: naturals };
-const groups = fc.array(
-  fc.oneof(
-    objectOf({
-      ...group,
-      outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return', 'rollback'),
-    }),
-    objectOf({ ...group, outcome: fc.constant('delay' as const), delayMs: natural }),
-  ),
-  { maxLength: 4 },
-);
-const commands = fc.array(bytes, { maxLength: 5 });
-const sent = fc.array(fc.tuple(bytes, natural), { maxLength: 5 }).map((rows) => ({
-  commands: rows.map(([command]) => command),
-  sessions: rows.map(([, session]) => session),
-}));
-const interest = { topic: text.filter((topic) => topic !== ''), consumers: natural };
-const selective = { ...interest, selectors: fc.array(text, { maxLength: 3 }) };
-const topics = fc.array(fc.oneof(objectOf(interest), objectOf(selective)), { maxLength: 3 });
-const attributes = objectOf<MessageAttributes>({
-  priority: fc.option(fc.nat({ max: priorityMax })),
-  expiresAtMs: natural,
-  ttlMs: fc.constant(0),
-  group: text,
-  groupSequence: fc.integer(),
-  duplicateId: text,
-  persistence: fc.constantFrom('yes', 'no', 'unsaid'),
-  schedule: fc.option(objectOf({ delayMs: natural, periodMs: natural, repeat: natural, cron: text })),
-});
-const published = {
-  number: natural,
-  stored: natural,
-  destination: text,
-  timestampMs: fc.double({ noNaN: true }),
-  message: objectOf({
-    envelope: fc.nat({ max: 255 }),
-    headerBlock: bytes,
-    body: bytes,
-    attributes: fc.option(attributes),
-  }),
-};
-
-function objectOf<Fields>(fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }): fc.Arbitrary<Fields> {
-  return fc.record(fields, { noNullPrototype: true });
-}
-
-function typed<Type extends string>(type: Type): fc.Arbitrary<Type> {
-  return fc.constant(type);
-}
-
-const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
-  objectOf({ type: typed('open'), run: text }),
-  objectOf({
-    type: typed('attach'),
-    epoch: natural,
-    attachedAt: natural,
-    consumers: fc.array(objectOf({ ...subscription, held: naturals }), { maxLength: 4 }),
-    topics,
-  }),
-  fc
-    .tuple(natural, natural, sent)
-    .map(([number, lastCompleted, columns]) => ({ type: 'propose' as const, number, lastCompleted, ...columns })),
-  objectOf({ type: typed('settle'), number: natural, groups, canWait: fc.boolean() }),
-  objectOf({
-    type: typed('commit'),
-    number: natural,
-    session: natural,
-    sender: text,
-    lastCompleted: natural,
-    commands,
-    groups,
-  }),
-  objectOf({ type: typed('subscribe'), ...subscription }),
-  objectOf({ type: typed('unsubscribe'), consumer: natural }),
-  objectOf({ type: typed('ownerConnected'), consumer: natural }),
-  objectOf({ type: typed('interest'), ...interest }),
-  objectOf({ type: typed('interest'), ...selective }),
-  objectOf({ type: typed('release'), consumer: natural, positions: naturals }),
-  objectOf({ type: typed('withdraw'), consumer: natural, positions: naturals }),
-  objectOf({ type: typed('publish'), from: natural, sender: text, ...published }),
-  objectOf({ type: typed('unbind'), number: natural, queue: text }),
-  objectOf({ type: typed('sync'), number: natural }),
-  objectOf({ type: typed('expedite') }),
-  objectOf({ type: typed('askAccepted') }),
-  objectOf({ type: typed('pressure'), freezesWindows: fc.boolean(), refusesConsumers: fc.boolean() }),
-  objectOf({ type: typed('drain'), consumer: natural, held: naturals }),
-  objectOf({ type: typed('drainWorker'), consumer: natural, held: naturals }),
-  objectOf({ type: typed('drainUnseen'), consumer: natural, held: naturals }),
-  objectOf({ type: typed('keep'), consumer: natural, positions: naturals }),
-  objectOf({ type: typed('giveBack'), consumer: natural, position: natural }),
-  objectOf({ type: typed('grant'), pull: natural }),
-  objectOf({ type: typed('endGrant'), pull: natural }),
-  objectOf({ type: typed('settledLate'), consumer: natural }),
-  objectOf({ type: typed('refusalsConfirmed'), number: natural }),
-  objectOf({ type: typed('refusedSession'), session: natural }),
-  objectOf({ type: typed('receipted'), session: natural, number: natural }),
-  objectOf({ type: typed('confirmed'), number: natural }),
-  objectOf({
-    type: typed('advisoryEvent'),
-    event: objectOf<AdvisoryEvent>({
-      kind: fc.constantFrom('Consumer', 'FULL'),
-      destination: fc.option(text),
-      details: fc.dictionary(text, fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(null)), {
-        noNullPrototype: true,
-      }),
-    }),
-  }),
-  objectOf({
-    type: typed('undeliverable'),
-    consumer: natural,
-    position: natural.map((position) => position as LogPosition),
-    size: natural,
-  }),
-);
-
-const refusal = objectOf({
-  code: fc.constantFrom(
-    'store-full' as const,
-    'overloaded',
-    'no-such-message',
-    'too-large',
-    'bad-destination',
-    'behind-refused',
-  ),
-  message: text,
-});
-const columns = fc.array(fc.tuple(natural, natural, natural, natural), { maxLength: 20 }).map((rows) => ({
-  consumers: rows.map(([consumer]) => consumer),
-  positions: rows.map(([, position]) => position),
-  sizes: rows.map(([, , size]) => size),
-  counts: rows.map(([, , , count]) => count),
-}));
-
-const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
-  objectOf({
-    type: typed('attached'),
-    applied: natural,
-    number: natural,
-    windowBytes: fc.oneof(natural, fc.constant(Infinity)),
-    leaseExpired: fc.boolean(),
-    timeMs: natural,
-  }),
-  objectOf({ type: typed('stale') }),
-  objectOf({ type: typed('time'), timeMs: natural }),
-  objectOf({ type: typed('subscribed'), consumer: natural, refusal: fc.option(refusal) }),
-  objectOf({ type: typed('unsubscribed'), consumer: natural }),
-  objectOf({ type: typed('contested'), consumer: natural }),
-  objectOf({ type: typed('revoked'), consumer: natural, applied: natural }),
-  objectOf({ type: typed('interested'), topic: text }),
-  objectOf({ type: typed('accepted'), number: natural }),
-  objectOf({ type: typed('confirmRefusals'), number: natural }),
-  objectOf({ type: typed('confirm'), number: natural, applied: natural }),
-  objectOf({ type: typed('synced'), number: natural, applied: natural }),
-  fc.tuple(natural, columns).map(([applied, rows]) => ({ type: 'deliver' as const, applied, ...rows })),
-  objectOf({ type: typed('publish'), epoch: natural, ...published }),
-  objectOf({ type: typed('published'), number: natural, refusal: fc.option(refusal) }),
-  objectOf({ type: typed('unbound'), number: natural, refusal: fc.option(refusal) }),
-  objectOf({ type: typed('advised'), on: fc.boolean() }),
-  objectOf({ type: typed('window'), bytes: natural, reason: text }),
-);
+import { masterMessage, nodeMessage } from './message-generators.ts';
 
 /** Returns the frames that a reader finds in a stream that arrives in pieces, cut at the given places. */
 function frames(chunks: readonly Uint8Array[], cuts: readonly number[]): Uint8Array[] {
@@ -226,6 +34,18 @@ function frames(chunks: readonly Uint8Array[], cuts: readonly number[]): Uint8Ar
   return found;
 }
 
+/** Returns the message that the first `length` bytes of the frame hold. Only a `commit` can end before its last field. */
+function truncated(message: NodeMessage, length: number): NodeMessage | null {
+  if (message.type !== 'commit') return null;
+  const shorter = { ...message };
+  delete shorter.branch;
+  const out = new ChannelFrameWriter();
+  writeNodeMessage(out, shorter);
+  return frames(out.take(), [])[0]!.length === length ? shorter : null;
+}
+
+/** Enough to reach each kind of declaration in each type of message. */
+const numRuns = 2000;
 const cuts = fc.array(fc.nat(), { maxLength: 6 });
 
 t.test('messages of nodes are decoded unchanged, however the stream is split', async (t) => {
@@ -236,6 +56,7 @@ t.test('messages of nodes are decoded unchanged, however the stream is split', a
       const read = frames(out.take(), places).map((frame) => readNodeMessage(new NetworkReader(frame)));
       deepStrictEqual(read, messages);
     }),
+    { numRuns },
   );
   t.pass();
 });
@@ -248,6 +69,7 @@ t.test('messages of the master are decoded unchanged, however the stream is spli
       const read = frames(out.take(), places).map((frame) => readMasterMessage(new NetworkReader(frame)));
       deepStrictEqual(read, messages);
     }),
+    { numRuns },
   );
   t.pass();
 });
@@ -278,11 +100,11 @@ t.test('truncated and overlong frames decode to null, and random bytes cause no 
       writeNodeMessage(out, fromNode);
       writeMasterMessage(out, fromMaster);
       const [first, second] = frames(out.take(), []);
-      for (const [frame, read] of [
-        [first!, readNodeMessage],
-        [second!, readMasterMessage],
+      for (const [frame, read, rest] of [
+        [first!, readNodeMessage, truncated(fromNode, cut % first!.length)],
+        [second!, readMasterMessage, null],
       ] as const) {
-        deepStrictEqual(read(new NetworkReader(frame.subarray(0, cut % frame.length))), null);
+        deepStrictEqual(read(new NetworkReader(frame.subarray(0, cut % frame.length))), rest);
         deepStrictEqual(read(new NetworkReader(concatBytes([frame, Uint8Array.of(byte)]))), null);
       }
     }),
