@@ -105,7 +105,7 @@ export class Edge {
 
   /** The number of this node's subscriptions to a single queue and of its declarations. The master has an entry for each. */
   get namedConsumers(): number {
-    return this.#parts.consumers.namedCount + this.#parts.declarations.count;
+    return this.#parts.consumers.namedCount + this.#parts.declarations.byKey.size;
   }
 
   /** The number of consumers that this node's patterns have, one for each of their queues. */

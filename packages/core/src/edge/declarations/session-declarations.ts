@@ -47,6 +47,7 @@ export class SessionDeclarations {
   readonly #outbox: NodeOutbox;
   readonly #consumers: QueueSubscriptions;
   readonly #byKey = new Map<ConsumerKey, SessionDeclaration>();
+  readonly byKey: ReadonlyMap<ConsumerKey, SessionDeclaration> = this.#byKey;
   /** The client-ids that are `waiting` or `granted`. */
   readonly #clientIds = new Map<EdgeSession, SessionDeclaration>();
 
@@ -92,14 +93,6 @@ export class SessionDeclarations {
     if (claim === undefined) return;
     this.#clientIds.delete(session);
     this.#end(claim);
-  }
-
-  get(key: ConsumerKey): SessionDeclaration | undefined {
-    return this.#byKey.get(key);
-  }
-
-  get count(): number {
-    return this.#byKey.size;
   }
 
   /** The master has accepted the declaration. */

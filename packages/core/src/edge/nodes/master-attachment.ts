@@ -307,7 +307,7 @@ export class MasterAttachment {
 
   #handleDeclarationAnswer(message: ConsumerAnswer, effects: BrokerEffect[]): void {
     const { declarations } = this.#parts;
-    const declaration = declarations.get(message.consumer);
+    const declaration = declarations.byKey.get(message.consumer);
     if (declaration === undefined) return;
     const hasEnded = declaration.state === 'ended';
     if (message.type === 'subscribed' && !hasEnded) this.#completeDeclaration(declaration, message.refusal, effects);
