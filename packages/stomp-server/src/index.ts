@@ -18,7 +18,7 @@ export { headerMatrices } from './headers/header-matrix.ts';
 export type { HeaderRow } from './headers/header-use.ts';
 export { clientFrames, headerReference, protocolHeaderNames } from './headers/reference.ts';
 export { FrameReservation } from './frame-reservation.ts';
-export type { MasterQuestions } from './session/session-context.ts';
+export type { MasterQuestions } from './session/parked-frame.ts';
 export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/monitoring/advisory-message.ts';
 export { isSubscribableName } from './session/names/destination.ts';

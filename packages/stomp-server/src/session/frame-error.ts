@@ -17,7 +17,7 @@ interface FrameErrorFields {
   readonly unknownQueue?: string | undefined;
   /** A position that this node has not applied yet. The frame is valid if the master has applied it. */
   readonly unknownPosition?: number | undefined;
-  /** This node cannot decide about the frame until it has caught up with the master: see `CatchUp`. */
+  /** This node cannot decide about the frame until it has caught up with the master: see `ParkedFrame`. */
   readonly needsCatchUp?: boolean;
 }
 

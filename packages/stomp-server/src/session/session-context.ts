@@ -1,4 +1,3 @@
-import { CatchUp } from './catch-up.ts';
 import { Deliveries } from './deliveries/deliveries.ts';
 import { ExchangeDestinations } from './names/exchange-destinations.ts';
 import { ChosenNames } from './names/chosen-names.ts';
@@ -25,6 +24,7 @@ import { restrictedHint } from '../restricted/open-headers.ts';
 import type { RestrictedSession, RestrictedUsers } from '../restricted/restricted-users.ts';
 import type { BrokerIdentity } from './connect.ts';
 import type { StompLimits } from './limits.ts';
+import type { MasterQuestions, ParkedFrame } from './parked-frame.ts';
 import type { Subscription } from './subscribe/subscription.ts';
 import { HostBroker } from './names/host-broker.ts';
 import { FrameError } from './frame-error.ts';
@@ -49,16 +49,6 @@ export interface SessionOptions {
   readonly master?: MasterQuestions;
   /** Shared by all connections of the node. Absent: no user is restricted. */
   readonly restrictedUsers?: RestrictedUsers;
-}
-
-/** Questions that only the master can answer for sure. Each resolves with null if no master has answered. */
-export interface MasterQuestions {
-  /** Takes a canonical name. */
-  hasQueue(queue: string): Promise<boolean | null>;
-  /** The master's applied position. No message has a greater id. */
-  appliedPosition(): Promise<number | null>;
-  /** Resolves when this node has applied the log up to `appliedPosition`. It asks until then, while `isNeeded`. */
-  catchUp(isNeeded: () => boolean): Promise<void>;
 }
 
 /** Tells a session's connection of the changes that need a socket or a timer. */
@@ -99,6 +89,13 @@ export interface SessionEvents {
   onEnding?(): void;
 }
 
+/** The client never sees it. */
+const notCaughtUp = new FrameError({
+  code: 'unavailable',
+  message: 'this node has not caught up with the master',
+  needsCatchUp: true,
+});
+
 /** State shared by the frame handlers of one session. Its connection reads it, too. */
 export class SessionContext {
   readonly id: SessionId;
@@ -113,7 +110,6 @@ export class SessionContext {
   readonly deliveries: Deliveries;
   readonly transactions: OpenTransactions;
   readonly unanswered: PendingBrokerRequests = new PendingBrokerRequests();
-  readonly catchUp: CatchUp = new CatchUp();
   /** Set by CONNECT and unique among the connections; null if the client requested none. */
   clientId: string | null = null;
   /**
@@ -125,11 +121,8 @@ export class SessionContext {
   access: Access = fullAccess;
   /** Set by CONNECT; null: the user is not restricted. */
   restricted: RestrictedSession | null = null;
-  /**
-   * While `retryWithMaster` tries a refused frame again: the frame's queues that this node does not know, and that the
-   * master has.
-   */
-  queuesAtMaster: readonly string[] = [];
+  /** The frame that waits for the master, or is being handled again; null: none. Only `Session` sets it. */
+  parked: ParkedFrame | null = null;
   /** Null until `requests` is used, which most clients never cause. */
   usedRequests: ServiceRequests | null = null;
   readonly #options: SessionOptions;
@@ -214,9 +207,18 @@ export class SessionContext {
     return null;
   }
 
+  /**
+   * Returns null if this node has caught up with the master since the present frame arrived. Otherwise the handler
+   * returns the result like a refusal, before it changes anything, and the frame waits as a `ParkedFrame`.
+   */
+  requireCatchUp(): FrameError | null {
+    return this.parked?.hasCaughtUp === true ? null : notCaughtUp;
+  }
+
   /** Returns the error if the client fails a check of the plan; otherwise null. */
   check(command: string, plan: Plan, access: Access = this.access): FrameError | null {
-    const denied = this.#findDenied(access, withExistingQueues(plan, this.queuesAtMaster));
+    const checks = this.parked === null ? plan : withExistingQueues(plan, this.parked.queuesAtMaster);
+    const denied = this.#findDenied(access, checks);
     if (denied === null) return null;
     const {
       check: { role, action },

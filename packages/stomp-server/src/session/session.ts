@@ -2,7 +2,7 @@ import { findFailedDelivery } from './deliveries/failed-delivery.ts';
 import { closedByBroker } from './broker-refusals.ts';
 import { FrameError, invalidFrame } from './frame-error.ts';
 import { SessionHandshake } from './session-handshake.ts';
-import { mayPassWithMaster, retryWithMaster } from './master-lookup.ts';
+import { mayPassLater, ParkedFrame } from './parked-frame.ts';
 import { ReplyHandler } from './reply-handler.ts';
 import { SendHandler } from './send/send-handler.ts';
 import { dependsOnRouting } from './send/send-target.ts';
@@ -39,19 +39,15 @@ export class Session {
   readonly settlements: SettleHandler;
   readonly subscribing: SubscribeHandler;
   readonly transacting: TransactionHandler;
-  readonly #options: SessionOptions;
   readonly #sending: SendHandler;
   readonly #life: SessionLife;
   readonly #handshake: SessionHandshake;
   readonly #replies: ReplyHandler;
-  /** A refused frame waits for what the master knows: see `#refuseOrRetry`. */
-  #asksMaster = false;
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const context = new SessionContext(options, writer, broker, events);
     this.context = context;
     this.settlements = new SettleHandler(context);
-    this.#options = options;
     this.subscribing = new SubscribeHandler(context);
     this.#sending = new SendHandler(context, this.subscribing);
     this.transacting = new TransactionHandler(context);
@@ -71,7 +67,7 @@ export class Session {
 
   /** Whether the next frame must wait for `SessionEvents.onWaitEnded`. */
   get isWaiting(): boolean {
-    return this.#asksMaster || this.context.catchUp.waiting !== null || this.context.restricted?.isWaiting === true;
+    return this.context.parked !== null || this.context.restricted?.isWaiting === true;
   }
 
   /** Whether the session has stopped accepting frames. */
@@ -110,7 +106,7 @@ export class Session {
    * `isAdmitting` or `isWaiting`, or they would be lost. It calls `settlements.submitAcks` when no more frames follow.
    */
   handleFrame(frame: Frame): void {
-    if (this.isFinishing || this.isAdmitting || this.#asksMaster || this.context.catchUp.waiting !== null) return;
+    if (this.isFinishing || this.isAdmitting || this.context.parked !== null) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
     if (
       this.transacting.owedError !== null &&
@@ -123,35 +119,22 @@ export class Session {
     const { owedError } = this.transacting;
     if (refusal === null && owedError !== null && !this.context.deliveries.holdsQueueMessages)
       this.#life.finish(owedError);
-    if (refusal !== null) this.#refuseOrRetry(frame, refusal);
+    if (refusal !== null) this.#refuseOrPark(frame, refusal);
   }
 
   /** Refuses the frame, unless the cause may be that this node knows less than the master. */
-  #refuseOrRetry(frame: Frame, refusal: FrameError): void {
+  #refuseOrPark(frame: Frame, refusal: FrameError): void {
     const { context } = this;
-    if (refusal.needsCatchUp) return context.catchUp.begin(frame, context.id, context.broker);
-    const { master } = this.#options;
-    if (master === undefined || !mayPassWithMaster(refusal)) return this.refuse(frame, refusal);
-    this.#asksMaster = true;
-    const handle = (again: Frame): FrameError | null => (this.isFinishing ? null : this.#handleConnected(again));
-    const onDone = (again: Frame, remaining: FrameError | null): void => {
-      this.#asksMaster = false;
-      context.catchUp.endFrame();
-      if (remaining?.needsCatchUp === true) this.#refuseOrRetry(again, remaining);
-      else if (remaining !== null) this.refuse(again, remaining);
-    };
-    void retryWithMaster(frame.copy(), refusal, { context, master, handle, onDone });
-  }
-
-  #handleCaughtUp(): void {
-    const { catchUp, events } = this.context;
-    const frame = catchUp.takeFrame();
-    if (frame === null) return;
-    const refusal = this.isFinishing ? null : this.#handleConnected(frame);
-    if (refusal !== null) this.#refuseOrRetry(frame, refusal);
-    if (this.#asksMaster) return;
-    catchUp.endFrame();
-    events.onWaitEnded?.();
+    if (!mayPassLater(refusal, context)) return this.refuse(frame, refusal);
+    context.parked = new ParkedFrame(frame, context, {
+      retry: (copy) => (this.isFinishing ? null : this.#handleConnected(copy)),
+      onDecided: (copy, remaining) => {
+        context.parked = null;
+        if (remaining !== null) this.refuse(copy, remaining);
+        context.events.onWaitEnded?.();
+      },
+    });
+    context.parked.wait(refusal);
   }
 
   /** Answers a frame that has had no effect. The session ends, unless the client learns of the refusal otherwise. */
@@ -258,7 +241,7 @@ export class Session {
         if (this.#life.isOpen) this.context.deliveries.endBrowse(effect.subscription);
         return;
       case 'caughtUp':
-        return this.#handleCaughtUp();
+        return this.context.parked?.handleCaughtUp();
       case 'branchChanged':
         return this.#life.isOpen ? this.transacting.branches.reportChange(effect.xid) : undefined;
       case 'temporaryChanged':

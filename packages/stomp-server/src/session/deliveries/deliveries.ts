@@ -64,7 +64,7 @@ export class Deliveries {
   settlementCount = 0;
   /**
    * How far the master had applied the log when the session last asked it. The session asks when an ACK or NACK names a
-   * position that this node has not applied yet (`retryWithMaster`).
+   * position that this node has not applied yet (`ParkedFrame`).
    */
   positionAtMaster = 0;
   #order = 0;

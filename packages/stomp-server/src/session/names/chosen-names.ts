@@ -5,7 +5,6 @@ import type { Random, SessionId } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
 import { FrameError } from '../frame-error.ts';
-import type { CatchUp } from '../catch-up.ts';
 import type { Deliveries } from '../deliveries/deliveries.ts';
 import type { StompLimits } from '../limits.ts';
 import type { PendingBrokerRequests } from '../pending-broker-request.ts';
@@ -19,13 +18,13 @@ interface HoldingSession {
   readonly restricted: object | null;
   readonly limits: StompLimits;
   readonly broker: SessionBroker;
-  readonly catchUp: CatchUp;
   readonly temporary: TemporaryDestinations;
   readonly temporaryOwner: string;
   readonly deliveries: Deliveries;
   readonly unanswered: PendingBrokerRequests;
   readonly completions: Map<number, (isAccepted: boolean) => void> | null;
   permits(action: Action, destination: string): boolean;
+  requireCatchUp(): FrameError | null;
 }
 
 /** What a full name is made from. */
@@ -83,10 +82,10 @@ export class ChosenNames {
 
   /** For `lockstep-temporary:check`: refuses a full name of this broker whose destination does not exist. */
   refuseDeleted(destination: string): FrameError | null {
-    const { broker, catchUp } = this.#context;
     const chosen = chosenNameOf(destination);
     if (chosen === null || homeBrokerOf(destination) !== this.#options.self.broker) return null;
-    return broker.findTemporary(destination, '') === undefined ? (catchUp.require() ?? notExisting(chosen)) : null;
+    if (this.#context.broker.findTemporary(destination, '') !== undefined) return null;
+    return this.#context.requireCatchUp() ?? notExisting(chosen);
   }
 
   /** The chosen name in a full name, if the session's user has that destination at present; otherwise null. */
@@ -156,10 +155,12 @@ export class ChosenNames {
 
   /** Returns the full name; null: the user has no such destination. */
   #find(command: string, chosen: string): string | null | FrameError {
-    const { broker, catchUp, temporary, temporaryOwner, unanswered } = this.#context;
+    const { broker, temporary, temporaryOwner, unanswered } = this.#context;
     const isCurrent = broker.isAtMaster && this.#lastChange <= unanswered.answeredThrough;
     const known =
-      this.#claimed.get(chosen) ?? this.refuseUse(command, chosen) ?? (isCurrent ? null : catchUp.require());
+      this.#claimed.get(chosen) ??
+      this.refuseUse(command, chosen) ??
+      (isCurrent ? null : this.#context.requireCatchUp());
     if (known !== null) return known;
     const found = broker.findTemporary(chosen, this.login);
     if (found?.owner === temporaryOwner && this.#claimed.has(chosen)) {

@@ -407,7 +407,7 @@ export class SubscribeHandler {
         code: 'in-use',
         message: `${where}: this durable subscription has a subscriber on this connection`,
       });
-    const wait = this.#context.catchUp.require();
+    const wait = this.#context.requireCatchUp();
     if (wait !== null || hasDurable(durableName, this.#context)) return wait;
     return new FrameError({ code: 'not-found', message: `${where}: there is no such durable subscription` });
   }

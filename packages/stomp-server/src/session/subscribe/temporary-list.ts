@@ -26,7 +26,7 @@ export class TemporaryList {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const { named, deliveries, catchUp } = this.#context;
+    const { named, deliveries } = this.#context;
     const id = frame.header('id') ?? (frame.version === '1.0' ? temporaryListDestination : undefined);
     if (id === undefined) return missingHeader('SUBSCRIBE', 'id', frame.version);
     const refusal = named.refuseUse('SUBSCRIBE', temporaryListDestination);
@@ -42,7 +42,7 @@ export class TemporaryList {
         message: `SUBSCRIBE: subscription id ${quoteForError(id)} is already in use`,
       });
     // The changes for an earlier list must have passed before the new one begins.
-    const wait = this.#hasListedBefore ? catchUp.require() : null;
+    const wait = this.#hasListedBefore ? this.#context.requireCatchUp() : null;
     if (wait !== null) return wait;
     this.#hasListedBefore = true;
     this.#id = id;

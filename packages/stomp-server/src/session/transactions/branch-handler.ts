@@ -3,7 +3,8 @@ import type { BranchAction, BranchName, BranchOrder, BranchOwner, BranchStatus, 
 
 import type { Frame } from '../../codec/index.ts';
 import { FrameError } from '../frame-error.ts';
-import type { MasterQuestions, SessionContext } from '../session-context.ts';
+import type { MasterQuestions } from '../parked-frame.ts';
+import type { SessionContext } from '../session-context.ts';
 
 /**
  * The headers with which the translation of OpenWire turns a COMMIT into a step of two-phase commit. They mean nothing
@@ -130,7 +131,7 @@ export class BranchHandler implements OwnedBranches {
     if (context.restricted !== null) return context.writeReceipt(frame);
     const { master } = context.services;
     if (step === 'read' && master !== undefined) return this.#read(frame, master);
-    if (step === 'read' || step === 'catchUp') return context.catchUp.require() ?? context.writeReceipt(frame);
+    if (step === 'read' || step === 'catchUp') return context.requireCatchUp() ?? context.writeReceipt(frame);
     const login = frame.header(branchHeaders.login);
     if (login !== undefined && !this.recoversOthers)
       return new FrameError({ code: 'forbidden', message: 'The user may not finish the XA branches of other users' });
