@@ -2,7 +2,7 @@
 import t from 'tap';
 
 import { newMessage } from './support/test-bench.ts';
-import { Cluster } from './support/topic-cluster.ts';
+import { Cluster } from './support/topic-bench.ts';
 
 const queue = '/queue/inbox';
 const window = { prefetchMessages: 10, prefetchBytes: 1e6, attributes: null, options: null };

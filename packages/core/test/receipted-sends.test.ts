@@ -2,7 +2,7 @@ import t from 'tap';
 
 import type { BrokerOptions } from '../src/index.ts';
 import { everywhere, newMessage } from './support/test-bench.ts';
-import { Cluster } from './support/topic-cluster.ts';
+import { Cluster } from './support/topic-bench.ts';
 
 const queue = '/queue/q';
 let isDiskFull = false;

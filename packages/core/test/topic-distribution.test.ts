@@ -3,7 +3,7 @@ import t from 'tap';
 import type { BrokerOptions, MessageAttributes } from '../src/index.ts';
 import { confirmIntervalMs, confirmWaitMs } from '../src/master/topics/topic-distribution.ts';
 import { newMessage } from './support/test-bench.ts';
-import { Cluster, names, topic } from './support/topic-cluster.ts';
+import { Cluster, names, topic } from './support/topic-bench.ts';
 
 t.test('a message that all nodes confirm does not use the log', async (t) => {
   const cluster = new Cluster();

@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { newMessage } from '../support/test-bench.ts';
-import { Cluster } from '../support/topic-cluster.ts';
+import { Cluster } from '../support/topic-bench.ts';
 
 function subscribe(cluster: Cluster, node: 'b' | 'c', session: string, destination: string): string | undefined {
   const request = { subscription: 1, destination, attributes: null, prefetchMessages: 1000, prefetchBytes: 1e6 };

@@ -3,7 +3,7 @@ import { Client } from './client.ts';
 import { makeRandomRequest } from './client-chance.ts';
 import { require } from './guarantee-checker.ts';
 import type { GuaranteeChecker } from './guarantee-checker.ts';
-import { leaseMs, ProtocolCluster } from './protocol-cluster.ts';
+import { leaseMs, ProtocolCluster } from './cluster-events.ts';
 import type { Node } from './protocol-node.ts';
 
 /** A cluster with random requests and faults between nodes and masters. */
