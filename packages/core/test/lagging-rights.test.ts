@@ -2,14 +2,17 @@
 import t from 'tap';
 
 import { newMessage } from './support/test-bench.ts';
-import { Cluster } from './support/topic-bench.ts';
+import { TopicBench } from './support/topic-bench.ts';
 
 const queue = '/queue/inbox';
 const window = { prefetchMessages: 10, prefetchBytes: 1e6, attributes: null, options: null };
 
 /** Node b makes the request while it does not know that the queue has, or has had, a consumer at node c. */
-function askAtLaggingNode(request: Record<string, unknown>, history: 'new' | 'consumed' | 'left'): [Cluster, number] {
-  const cluster = new Cluster();
+function askAtLaggingNode(
+  request: Record<string, unknown>,
+  history: 'new' | 'consumed' | 'left',
+): [TopicBench, number] {
+  const cluster = new TopicBench();
   if (history !== 'new') cluster.ask('c', 'bob', { type: 'subscribe', subscription: 1, destination: queue, ...window });
   cluster.run();
   if (history === 'left') cluster.ask('c', 'bob', { type: 'endSession', how: 'clean' });
@@ -38,7 +41,7 @@ t.test("the master decides whether a producer's declaration concerns a new queue
 });
 
 t.test('a request with a recheck is judged by the state of the master, and holds back later ones', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   const { b } = cluster.nodes;
   b.appliesLog = false;
   cluster.subscribe('a', 'bob', { durableName: 'd', owner: 'bob' });

@@ -1,8 +1,7 @@
 import t from 'tap';
-import { defaultBrokerOptions } from '../src/index.ts';
 import type { Effect, Request } from '../src/index.ts';
 import { defaultPolicy } from '../src/model/destination-policy.ts';
-import { Cluster } from './support/features/cluster.ts';
+import { Cluster } from './support/cluster.ts';
 import {
   Bench,
   bodyOf,
@@ -235,7 +234,7 @@ t.test('new permissions keep the consumers that have the ackTimeout of a policy'
 t.test('a pattern on a slave gets the non-persistent messages of more queues than it keeps idle', async (t) => {
   const count = 2500;
   const received: number[] = [];
-  const cluster = new Cluster(defaultBrokerOptions, (effects) => received.push(...tags(effects)));
+  const cluster = Cluster.started({ onEffects: (effects) => received.push(...tags(effects)) });
   const ask = (node: number, request: UnsentRequest): void => cluster.handle(node, { ...request, token: 1 } as Request);
   for (let i = 0; i < count; i++) ask(0, send('p', `/queue/q.${i}`, '', { persistence: 'no' }));
   cluster.rest();

@@ -2,7 +2,7 @@ import t from 'tap';
 
 import type { BrokerOptions } from '../src/index.ts';
 import { everywhere, newMessage } from './support/test-bench.ts';
-import { Cluster } from './support/topic-bench.ts';
+import { TopicBench } from './support/topic-bench.ts';
 
 const queue = '/queue/q';
 let isDiskFull = false;
@@ -17,7 +17,7 @@ const limits: Readonly<Record<string, Partial<BrokerOptions>>> = {
 
 for (const [name, limit] of Object.entries(limits)) {
   t.test(`${name} at the next master refuses only messages without a RECEIPT`, async (t) => {
-    const cluster = new Cluster(limit);
+    const cluster = new TopicBench(limit);
     const send = (node: 'a' | 'c', session: string, persistence: 'no' | null): number => {
       const message = newMessage('m', persistence === null ? null : { persistence });
       return cluster.ask(node, session, { type: 'send', destination: queue, message });
@@ -30,7 +30,7 @@ for (const [name, limit] of Object.entries(limits)) {
     t.same(answers(), ['RECEIPT', undefined, 'RECEIPT', undefined]);
 
     cluster.log.truncate(committed);
-    cluster.nodes.a.broker.resign();
+    cluster.nodes.a.resign();
     cluster.silence('c');
     cluster.lead('b', ['a', 'b']);
     for (let i = 0; i < 200; i++) {

@@ -3,10 +3,10 @@ import t from 'tap';
 import type { BrokerOptions, MessageAttributes } from '../src/index.ts';
 import { confirmIntervalMs, confirmWaitMs } from '../src/master/topics/topic-distribution.ts';
 import { newMessage } from './support/test-bench.ts';
-import { Cluster, names, topic } from './support/topic-bench.ts';
+import { names, topic, TopicBench } from './support/topic-bench.ts';
 
 t.test('a message that all nodes confirm does not use the log', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   const entries = cluster.log.commands.length;
   t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
   for (const name of names) t.equal(cluster.received(name), '1');
@@ -14,7 +14,7 @@ t.test('a message that all nodes confirm does not use the log', async (t) => {
 });
 
 t.test('the nodes are asked at intervals, unless a client waits', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   const sendWithoutReceipt = (body: string): number => {
     const token = cluster.ask('b', 'p', { type: 'send', destination: topic, message: newMessage(body), canWait: true });
     cluster.run();
@@ -35,10 +35,10 @@ t.test('the nodes are asked at intervals, unless a client waits', async (t) => {
 t.test('a message that its node repeats to a new master does not go to other brokers again', async (t) => {
   // Without links, a message for another broker counts as missed.
   const missed: string[] = [];
-  const cluster = new Cluster({ onTopicDrop: (_topic, _cause, broker) => void missed.push(broker) });
+  const cluster = new TopicBench({ onTopicDrop: (_topic, _cause, broker) => void missed.push(broker) });
   cluster.silence('c');
   cluster.send('b', '1', { duplicateId: 'x' });
-  cluster.nodes.a.broker.resign();
+  cluster.nodes.a.resign();
   cluster.lead('b', []);
   const master = cluster.nodes.b.broker.master!;
   cluster.run();
@@ -57,7 +57,7 @@ t.test('a message that its node repeats to a new master does not go to other bro
 });
 
 t.test('a silent node gets its messages from the log, and delays producers only once', async (t) => {
-  const cluster = new Cluster({ topicBacklogBytesMax: 1 });
+  const cluster = new TopicBench({ topicBacklogBytesMax: 1 });
   cluster.silence('c');
   const first = cluster.send('b', '1');
   t.equal(cluster.answerTo(first), undefined);
@@ -78,7 +78,7 @@ t.test('a silent node gets its messages from the log, and delays producers only 
 });
 
 t.test('a node that attaches again gets the messages that its old channel has lost', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.silence('c');
   cluster.send('b', '1');
   cluster.attach('c', 'a');
@@ -87,7 +87,7 @@ t.test('a node that attaches again gets the messages that its old channel has lo
 });
 
 t.test('a stored message does not overtake a forwarded one', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.nodes.c.isReachable = false;
   cluster.send('b', '1');
   cluster.send('b', '2', { duplicateId: 'x' });
@@ -95,7 +95,7 @@ t.test('a stored message does not overtake a forwarded one', async (t) => {
 });
 
 t.test('a forwarded message does not overtake a stored one, even if the channel closes', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.nodes.c.appliesLog = false;
   cluster.send('b', '1', { duplicateId: 'x' });
   cluster.send('b', '2');
@@ -105,7 +105,7 @@ t.test('a forwarded message does not overtake a stored one, even if the channel 
 });
 
 t.test('a master that was replaced confirms nothing, even if it knows no subscriber elsewhere', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   for (const session of ['b', 'c'] as const) cluster.ask(session, session, { type: 'unsubscribe', subscription: 1 });
   cluster.run();
   cluster.nodes.a.appliesLog = false;
@@ -116,28 +116,28 @@ t.test('a master that was replaced confirms nothing, even if it knows no subscri
   cluster.pass(10 * confirmWaitMs);
   t.equal(cluster.answerTo(token), undefined);
   cluster.log.refusing = false;
-  cluster.nodes.a.broker.resign();
+  cluster.nodes.a.resign();
   cluster.attach('a', 'b');
   t.equal(cluster.answerTo(token), 'RECEIPT');
   for (const session of ['a', 'late']) t.equal(cluster.received(session), '1');
 });
 
 t.test('a master without a majority forwards nothing', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.hasMajority = false;
   t.equal(cluster.answerTo(cluster.send('a', '1')), undefined);
   t.equal(cluster.received('a'), '');
 });
 
 t.test('a duplicate gets its RECEIPT only after its original', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   for (const name of names) cluster.nodes[name].appliesLog = false;
   cluster.send('b', '1', { duplicateId: 'x' });
   t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' })), undefined);
 });
 
 t.test('the RECEIPT of a transaction waits for its topic messages', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.silence('c');
   const token = cluster.commit('b', '1');
   cluster.run();
@@ -150,7 +150,7 @@ t.test('the RECEIPT of a transaction waits for its topic messages', async (t) =>
 });
 
 t.test('a duplicate replaces a committed message whose node has failed before it published it', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.subscribe('a', 'durable', { durableName: 'd' });
   cluster.commit('b', '1', { duplicateId: 'x' });
   while (cluster.exchange());
@@ -162,8 +162,8 @@ t.test('a duplicate replaces a committed message whose node has failed before it
 });
 
 /** Node b has not applied its client's transaction, whose topic message a durable subscription has stored. */
-function commitAtLateNode(options: Partial<BrokerOptions> = {}): Cluster {
-  const cluster = new Cluster(options);
+function commitAtLateNode(options: Partial<BrokerOptions> = {}): TopicBench {
+  const cluster = new TopicBench(options);
   cluster.subscribe('a', 'durable', { durableName: 'd' });
   cluster.nodes.b.appliesLog = false;
   cluster.commit('b', '1', { duplicateId: 'x' });
@@ -187,7 +187,7 @@ for (const way of ['forwarded', 'relayed'] as const) {
     cluster.send('a', '2', { duplicateId: 'y' }, 'other');
     cluster.pass(confirmWaitMs);
     cluster.catchUpBySnapshot('b');
-    cluster.nodes.a.broker.resign();
+    cluster.nodes.a.resign();
     cluster.lead('b', way === 'forwarded' ? names : ['b', 'c']);
     for (const [body, duplicateId] of ['1x', '2y', '1x'])
       t.equal(cluster.answerTo(cluster.send('c', body!, { duplicateId: duplicateId! }, 'again')), 'RECEIPT');
@@ -225,7 +225,7 @@ t.test('the duplicate of a published transaction is not delivered, also after a 
   cluster.subscribe('c', 'late');
   t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
   t.equal(cluster.received('late'), '');
-  cluster.nodes.a.broker.resign();
+  cluster.nodes.a.resign();
   cluster.lead('c', names);
   t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
   for (const name of ['a', 'b']) t.equal(cluster.received(name), '1');
@@ -248,14 +248,14 @@ t.test('no topic message of a connection follows those that its node has skipped
 });
 
 t.test('a full store does not refuse messages that only pass through the log', async (t) => {
-  const cluster = new Cluster({ storeBytesMax: 0 });
+  const cluster = new TopicBench({ storeBytesMax: 0 });
   cluster.nodes.a.broker.master!.handleNodeDetached('c');
   t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
 });
 
 t.test('a transaction whose topic message is refused after the commit has no answer', async (t) => {
   let reason: string | null = null;
-  const cluster = new Cluster({ sendsRefused: () => reason });
+  const cluster = new TopicBench({ sendsRefused: () => reason });
   const token = cluster.commit('b', '1', { duplicateId: 'x' });
   while (cluster.exchange());
   reason = 'the disk is full';
@@ -270,7 +270,7 @@ t.test('a transaction whose topic message is refused after the commit has no ans
 t.test('a transaction of topic messages is refused only if none of them has gone out', async (t) => {
   // A full disk refuses only the message with a duplicate id, because the others need no log.
   const commitAtFullDisk = (ids: readonly string[]): readonly (string | undefined)[] => {
-    const cluster = new Cluster({ sendsRefused: () => 'the disk is full' });
+    const cluster = new TopicBench({ sendsRefused: () => 'the disk is full' });
     const sends = ids.map((id, i) => ({ destination: topic, message: newMessage(`${i}`, { duplicateId: id }) }));
     const token = cluster.ask('b', 'producer', { type: 'commit', sends, settlements: [] });
     cluster.run();
@@ -283,7 +283,7 @@ t.test('a transaction of topic messages is refused only if none of them has gone
 });
 
 t.test('no-local excludes own messages that come from the log', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.subscribe('b', 'producer', { noLocal: true });
   cluster.nodes.b.appliesLog = false;
   cluster.send('b', '1', { duplicateId: 'x' });
@@ -295,14 +295,14 @@ t.test('no-local excludes own messages that come from the log', async (t) => {
 });
 
 t.test('a snapshot ends the subscriptions with an ERROR', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   cluster.catchUpBySnapshot('c');
   cluster.run();
   t.match(cluster.received('c'), /^ERROR: the subscription to \/topic\/t may have missed messages: .* snapshot$/);
 });
 
 t.test('other brokers send for an absent node until its lease expires, which ends its subscriptions', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   const { a, b } = cluster.nodes;
   a.broker.master!.links!.identify('here');
   for (const session of ['a', 'b'] as const) cluster.ask(session, session, { type: 'unsubscribe', subscription: 1 });
@@ -310,7 +310,7 @@ t.test('other brokers send for an absent node until its lease expires, which end
   cluster.silence('c');
   a.broker.master!.handleNodeDetached('c');
   t.not(a.broker.master!.links!.demand.demandFor(topic), null);
-  a.broker.resign();
+  a.resign();
   cluster.lead('b', ['b', 'a']);
   t.equal(b.broker.master!.links!.demand.isComplete, false, 'a new master does not know the topics of the node');
   b.broker.master!.expireLease('c', false);
@@ -329,9 +329,9 @@ t.test('other brokers send for an absent node until its lease expires, which end
  * The master refuses a message of node b, which hears nothing from the master. Then the master has room for a message
  * of another session at node b.
  */
-function refuseUnheard(later: Partial<MessageAttributes> | null): { cluster: Cluster; tokens: number[] } {
+function refuseUnheard(later: Partial<MessageAttributes> | null): { cluster: TopicBench; tokens: number[] } {
   let reason: string | null = 'the disk is full';
-  const cluster = new Cluster({ sendsRefused: () => reason });
+  const cluster = new TopicBench({ sendsRefused: () => reason });
   cluster.nodes.b.isDeaf = true;
   const tokens = [cluster.send('b', '1', { duplicateId: 'x' })];
   reason = null;
@@ -347,7 +347,7 @@ for (const [kind, later] of [
 ] as const) {
   t.test(`a ${kind} message does not hide a refused one from the next master`, async (t) => {
     const { cluster, tokens } = refuseUnheard(later);
-    cluster.nodes.a.broker.resign();
+    cluster.nodes.a.resign();
     cluster.lead('c', ['c', 'a', 'b']);
     for (const token of tokens) t.equal(cluster.answerTo(token), 'RECEIPT');
     for (const name of names) t.equal(cluster.received(name), '1 2');
@@ -375,7 +375,7 @@ t.test('a node that attaches again hears the refusal, and its later messages go 
 });
 
 t.test('a full broker answers each of many messages at once', async (t) => {
-  const cluster = new Cluster({ sendsRefused: () => 'the disk is full' });
+  const cluster = new TopicBench({ sendsRefused: () => 'the disk is full' });
   const message = newMessage('1', { duplicateId: 'x' });
   const sessions = [...Array.from({ length: 1100 }, () => 'first'), 'second'];
   const tokens = sessions.map((session) => cluster.ask('b', session, { type: 'send', destination: topic, message }));
@@ -385,24 +385,24 @@ t.test('a full broker answers each of many messages at once', async (t) => {
 });
 
 /** A cluster with a durable subscription, whose disk is full for as many messages as `disk.refusals` says. */
-function withFullDisk(): { readonly cluster: Cluster; readonly disk: { refusals: number } } {
+function withFullDisk(): { readonly cluster: TopicBench; readonly disk: { refusals: number } } {
   const disk = { refusals: 0 };
-  const cluster = new Cluster({
+  const cluster = new TopicBench({
     sendsRefused: () => (disk.refusals-- > 0 ? 'the disk is full' : null),
   });
   cluster.subscribe('a', 'durable', { durableName: 'd' });
   return { cluster, disk };
 }
 
-const sendLater = (cluster: Cluster, destination: string, body: string, session = 'producer'): number =>
+const sendLater = (cluster: TopicBench, destination: string, body: string, session = 'producer'): number =>
   cluster.ask('b', session, { type: 'send', destination, message: newMessage(body) });
 
-const storedOrder = ({ log }: Cluster): readonly string[] => [
+const storedOrder = ({ log }: TopicBench): readonly string[] => [
   ...new Set(log.commands.flatMap(({ bytes }) => /first|second/.exec(Buffer.from(bytes).toString()) ?? [])),
 ];
 
 /** After the SEND to a queue, the second topic message goes through the node's proposal sequence. */
-const sendMixed = (cluster: Cluster): readonly number[] => [
+const sendMixed = (cluster: TopicBench): readonly number[] => [
   sendLater(cluster, topic, 'first'),
   sendLater(cluster, '/queue/q', 'x'),
   sendLater(cluster, topic, 'second'),
@@ -441,7 +441,7 @@ t.test('the next master accepts nothing after a refused topic message either', a
   cluster.nodes.b.broker.edge.takeMessages();
   cluster.run();
   t.equal(cluster.answerTo(first), 'store-full');
-  cluster.nodes.a.broker.resign();
+  cluster.nodes.a.resign();
   cluster.lead('c', names);
   for (const token of later) t.equal(cluster.answerTo(token), 'behind-refused');
   t.equal(cluster.received('c'), '');

@@ -1,12 +1,11 @@
 import t from 'tap';
-import { defaultBrokerOptions } from '../../src/index.ts';
 import type { Effect, Request } from '../../src/index.ts';
-import { Cluster } from '../support/features/cluster.ts';
+import { Cluster } from '../support/cluster.ts';
 import { deliveries, send, subscribe } from '../support/test-bench.ts';
 
 t.test('a new master keeps topic messages for subscribers whose nodes attach later', async (t) => {
   const effects: Effect[] = [];
-  const cluster = new Cluster(defaultBrokerOptions, (delivered) => effects.push(...delivered));
+  const cluster = Cluster.started({ onEffects: (delivered) => effects.push(...delivered) });
   const ask = (node: number, request: object): void => cluster.handle(node, { token: 1, ...request } as Request);
   ask(1, subscribe('c', 1, '/topic/t'));
   ask(2, subscribe('d', 1, '/topic/u'));

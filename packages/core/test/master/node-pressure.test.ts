@@ -1,25 +1,26 @@
 import t from 'tap';
 
 import { newMessage } from '../support/test-bench.ts';
-import { Cluster } from '../support/topic-bench.ts';
+import { TopicBench } from '../support/topic-bench.ts';
 
-function subscribe(cluster: Cluster, node: 'b' | 'c', session: string, destination: string): string | undefined {
+function subscribe(cluster: TopicBench, node: 'b' | 'c', session: string, destination: string): string | undefined {
   const request = { subscription: 1, destination, attributes: null, prefetchMessages: 1000, prefetchBytes: 1e6 };
   const token = cluster.ask(node, session, { type: 'subscribe', ...request });
   cluster.run();
   return cluster.answerTo(token);
 }
 
-function fill(cluster: Cluster, count: number): void {
+function fill(cluster: TopicBench, count: number): void {
   for (let i = 0; i < count; i++)
     cluster.ask('a', 'p', { type: 'send', destination: '/queue/q', message: newMessage('1') });
   cluster.run();
 }
 
-const inFlight = ({ nodes }: Cluster): number => nodes.a.broker.master!.dispatcher.countConsumers('/queue/q').inFlight;
+const inFlight = ({ nodes }: TopicBench): number =>
+  nodes.a.broker.master!.dispatcher.countConsumers('/queue/q').inFlight;
 
 t.test('the master freezes the windows of a slave, also after it has attached again', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   const { edge } = cluster.nodes.b.broker;
   edge.setPressure({ freezesWindows: true, refusesConsumers: false });
   subscribe(cluster, 'b', 'worker', '/queue/q');
@@ -33,7 +34,7 @@ t.test('the master freezes the windows of a slave, also after it has attached ag
 });
 
 t.test('the master refuses the idle consumers of a slave that is short of memory, and of no other node', async (t) => {
-  const cluster = new Cluster();
+  const cluster = new TopicBench();
   fill(cluster, 1);
   cluster.nodes.b.broker.edge.setPressure({ freezesWindows: false, refusesConsumers: true });
   t.equal(subscribe(cluster, 'b', 'idle', '/queue/empty'), 'store-full');
@@ -42,25 +43,20 @@ t.test('the master refuses the idle consumers of a slave that is short of memory
   t.equal(cluster.nodes.b.broker.edge.namedConsumers, 1);
 });
 
-function pass(cluster: Cluster, ms: number): void {
-  cluster.nowMs += ms;
-  cluster.run();
-}
-
 for (const destination of ['/queue/q', '/queue/*']) {
   t.test(`the consumers of ${destination} at one node hold no more than the cap, and a few each`, async (t) => {
-    const cluster = new Cluster({ deliveriesMax: 100 });
+    const cluster = new TopicBench({ deliveriesMax: 100 });
     fill(cluster, 400);
     subscribe(cluster, 'b', 'hung', destination);
     t.equal(inFlight(cluster), 101);
     subscribe(cluster, 'b', 'late', destination);
-    pass(cluster, 1000);
+    cluster.pass(1000);
     t.equal(inFlight(cluster), 101 + 16, 'a further worker is served');
     cluster.attach('b', 'a');
     t.ok(inFlight(cluster) <= 101 + 2 * 16, 'the cap outlasts an attachment');
     cluster.ask('b', 'hung', { type: 'endSession', how: 'clean' });
     cluster.run();
-    pass(cluster, 100);
+    cluster.pass(100);
     t.equal(inFlight(cluster), 101, 'the other worker gets the room');
     subscribe(cluster, 'c', 'other', destination);
     t.equal(inFlight(cluster), 202, 'each node has a cap of its own');

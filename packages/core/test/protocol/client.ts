@@ -1,6 +1,6 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { Broker, BrokerEffect, Request } from '../../src/index.ts';
-import { require } from './guarantee-checker.ts';
+import { require } from '../support/violation.ts';
 import type { GuaranteeChecker, ClientSubscription } from './guarantee-checker.ts';
 
 /** A placeholder for records that are not read, because only deliveries to browsers depend on their records. */

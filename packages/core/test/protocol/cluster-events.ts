@@ -1,78 +1,103 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { SimRandom } from '@lockstep/testkit';
-import type { LiveRecords, MasterMessage, NodeMessage } from '../../src/index.ts';
+import type { MasterMessage, NodeMessage } from '../../src/index.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { Channel, ClusterNode } from '../support/cluster-node.ts';
+import { everywhere } from '../support/test-bench.ts';
+import { require } from '../support/violation.ts';
 import type { Client } from './client.ts';
-import { GuaranteeChecker, require } from './guarantee-checker.ts';
-import { newNode } from './protocol-node.ts';
-import type { Channel, Node } from './protocol-node.ts';
+import { GuaranteeChecker } from './guarantee-checker.ts';
 
 export const leaseMs = 10_000;
 /** The time for which a master that has been replaced may continue to dispatch. */
 const electionMs = 1_000;
 
-const noRecords: LiveRecords = { retain: () => {}, release: () => {} };
+/** What the events remember about a node, across its restarts. */
+class NodeState {
+  clients: Client[] = [];
+  /** On a master: the messages that it has dispatched. */
+  readonly dispatched = new Set<number>();
+  /** The node cannot reach a master before this time. */
+  cutOffUntilMs = 0;
+  replacedAtMs = 0;
+  /** The position that a replaced master expects for its next proposal. */
+  phantom = 0;
+}
 
-/** Nodes with a broker and clients each, and one log, to which the last elected master writes. The caller chooses the events. */
-export class ProtocolCluster {
+/**
+ * The events that can happen to a cluster whose nodes have clients: turns, elections, commits and faults. The caller
+ * chooses an event. This class draws its details, and reports it to the checker. Only the last elected master writes to
+ * the log. The pinned seeds of the deliberate bugs depend on the order of the random draws.
+ */
+export class ClusterEvents {
+  readonly cluster: Cluster;
   readonly checker: GuaranteeChecker;
-  readonly nodes: readonly Node[];
-  readonly random: SimRandom;
-  committed = 0;
-  leader: Node | null = null;
-  nowMs = 0;
+  leader: ClusterNode | null = null;
   /** The log refuses most proposals. */
   refusing = false;
   /** The store is full, so masters refuse messages. */
   full = false;
   /** False: there are no random faults. */
   faults = true;
-  readonly #log: Uint8Array[] = [];
-  readonly #rangeMessages: number;
+  readonly #random: SimRandom;
+  readonly #states = new Map<ClusterNode, NodeState>();
+  #committed = 0;
   #captured: { readonly bytes: Buffer; readonly snapshot: Iterable<Uint8Array> } | null = null;
 
   constructor(random: SimRandom, nodes: number) {
-    this.random = random;
-    this.#rangeMessages = random.pick([2, 4, 16, 4096]);
-    this.checker = new GuaranteeChecker(this.#log);
-    this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, nodes).map((name) => this.#fresh(name, 1));
+    this.#random = random;
+    this.cluster = new Cluster({
+      names: ['a', 'b', 'c', 'd', 'e'].slice(0, nodes),
+      startMs: 0,
+      options: {
+        ...everywhere({ maxDeliveries: 1e4 }),
+        wallMs: () => 1_000 + this.cluster.nowMs,
+        // No timer of a broker runs out.
+        monotonicMs: () => 0,
+        rangeMessages: random.pick([2, 4, 16, 4096]),
+        sendsRefused: () => (this.full ? 'the store is full' : null),
+      },
+      onNodeMessage: (master, message) => this.#recordSettlement(master, message),
+      onMasterMessage: (master, to, message) => this.#recordDispatch(master, to, message),
+    });
+    this.checker = new GuaranteeChecker(this.cluster.log);
   }
 
-  /** Commands in the log, committed or not. */
-  get logLength(): number {
-    return this.#log.length;
+  clientsOf(node: ClusterNode): Client[] {
+    return this.#stateOf(node).clients;
   }
 
-  /** Ends a turn of the node. */
-  turn(node: Node): void {
-    const { broker, effects } = node;
-    if (!node.alive) return;
-    const dispatch = node === this.leader || this.nowMs - node.replacedAtMs < electionMs;
+  #stateOf(node: ClusterNode): NodeState {
+    return this.#states.getOrInsertComputed(node, () => new NodeState());
+  }
+
+  /** Ends a turn of the node. The messages between a master and its own edge arrive within the turn. */
+  turn(node: ClusterNode): void {
+    if (!node.isAlive) return;
+    const mayDispatch = node === this.leader || this.cluster.nowMs - this.#stateOf(node).replacedAtMs < electionMs;
+    const own = node.channel?.master === node && node.channel.isOpenAtMaster ? node.channel : null;
     let rounds = 0;
     for (let quiet = false; !quiet;) {
       require(rounds++ < 100, `a turn of ${node.name} does not end`);
       this.route(node);
-      broker.beginTurn();
-      broker.flush(effects, dispatch);
-      const sent = broker.edge.takeMessages();
-      const own = node.channel?.master === node && node.channel.openAtMaster;
-      if (own) for (const message of sent) this.#toMaster(node.channel!, message);
-      else node.channel?.up.push(...sent);
-      let received: readonly MasterMessage[] = [];
-      for (const [name, messages] of broker.master?.takeMessages() ?? []) {
-        for (const message of messages) this.#recordDispatch(node, name, message);
-        const channel = node.served.get(name);
-        if (channel?.node === node) received = messages;
-        else channel?.down.push(...messages);
-      }
-      if (own) for (const message of received) broker.edge.handleMasterMessage(message, effects);
-      quiet = !own || sent.length + received.length === 0;
+      const sent = node.flush(mayDispatch);
+      own?.carryUp();
+      node.sendToNodes();
+      quiet = own === null || sent + own.down.length === 0;
+      own?.carryDown();
     }
     this.route(node);
   }
 
-  #recordDispatch({ dispatched }: Node, to: string, message: MasterMessage): void {
+  #recordSettlement({ broker }: ClusterNode, message: NodeMessage): void {
+    if (message.type !== 'settle' || (broker.master?.awaitedNodes.length ?? 0) === 0) return;
+    for (const { positions } of message.groups) this.checker.unsure(positions);
+  }
+
+  #recordDispatch(master: ClusterNode, to: string, message: MasterMessage): void {
     if (message.type !== 'deliver') return;
+    const { dispatched } = this.#stateOf(master);
     for (const [i, position] of message.positions.entries()) {
       this.checker.dispatched(to, position, unpackDelivery(message.counts[i]!).redelivered, dispatched.has(position));
       dispatched.add(position);
@@ -82,166 +107,112 @@ export class ProtocolCluster {
   /** Up to `count` messages arrive in each direction. */
   carry(channel: Channel | null, count: number): void {
     if (channel === null || channel.master === channel.node) return;
-    const { up, down, node, master } = channel;
-    for (const message of up.splice(0, count)) if (channel.openAtMaster) this.#toMaster(channel, message);
-    if (channel.openAtMaster) this.turn(master);
-    if (channel.openAtNode)
-      for (const message of down.splice(0, count)) node.broker.edge.handleMasterMessage(message, node.effects);
-    this.route(node);
+    channel.carryUp(count);
+    if (channel.isOpenAtMaster) this.turn(channel.master);
+    channel.carryDown(count);
+    this.route(channel.node);
   }
 
-  #toMaster(channel: Channel, message: NodeMessage): void {
-    const { node, master } = channel;
-    master.heardMs.set(node.name, this.nowMs);
-    if (message.type === 'settle' && (master.broker.master?.awaitedNodes.length ?? 0) > 0) {
-      for (const { positions } of message.groups) this.checker.unsure(positions);
-    }
-    if (master.broker.master?.handleNodeMessage(node.name, message) === true) return;
-    // A master that has applied less than the node may not understand its message.
-    const behind = master.broker.replica.applied < node.broker.replica.applied;
-    require(behind, `the master has dropped ${node.name} for its ${message.type}`);
-    this.#closeAtMaster(channel);
-  }
-
-  attachIfNot(node: Node): void {
-    if (!node.alive) return;
-    if (node.channel?.openAtMaster === true) return;
-    if (node.channel !== null) this.#detached(node);
-    if (this.faults && this.nowMs < node.cutOffUntilMs) return;
-    const masters = this.nodes.filter(({ broker, alive }) => alive && broker.isMaster);
+  attachIfNot(node: ClusterNode): void {
+    if (!node.isAlive || node.channel?.isOpenAtMaster === true) return;
+    this.#detach(node);
+    if (this.faults && this.cluster.nowMs < this.#stateOf(node).cutOffUntilMs) return;
+    const masters = this.cluster.nodes.filter(({ broker }) => broker.isMaster);
     if (masters.length === 0) return;
     const master =
-      this.leader?.alive === true && (!this.faults || this.random.chance(0.8))
-        ? this.leader
-        : this.random.pick(masters);
+      this.leader !== null && (!this.faults || this.#random.chance(0.8)) ? this.leader : this.#random.pick(masters);
     if (!master.broker.isMaster) return;
-    const old = master.served.get(node.name);
-    if (old !== undefined) this.#closeAtMaster(old);
-    const channel = { node, master, up: [], down: [], openAtNode: true, openAtMaster: true };
-    node.channel = channel;
-    master.served.set(node.name, channel);
+    master.served.get(node.name)?.closeAtMaster();
     this.checker.attaching(node.name);
-    node.broker.edge.attach(node.effects);
+    node.attach(master);
     this.checker.count('attachments');
   }
 
-  #detached(node: Node): void {
+  #detach(node: ClusterNode): void {
     if (node.channel === null) return;
-    node.channel.openAtNode = false;
-    node.channel = null;
-    node.broker.edge.detach(node.effects);
+    node.detach();
     this.route(node);
   }
 
-  #closeAtMaster(channel: Channel): void {
-    const { master, node } = channel;
-    if (!channel.openAtMaster) return;
-    channel.openAtMaster = false;
-    if (master.served.get(node.name) !== channel) return;
-    master.served.delete(node.name);
-    master.heardMs.set(node.name, this.nowMs);
-    master.broker.master?.handleNodeDetached(node.name);
-  }
-
   /** `cutOff`: the probability that the node cannot reach any master for a while. */
-  breakChannel(node: Node, cutOff: number): void {
+  breakChannel(node: ClusterNode, cutOff: number): void {
     const { channel } = node;
     if (channel === null) return;
-    const dice = this.random.below(3);
+    const random = this.#random;
+    const dice = random.below(3);
     this.checker.count('brokenChannels');
-    if (this.random.chance(cutOff)) node.cutOffUntilMs = this.nowMs + this.random.below(4 * leaseMs);
-    if (dice !== 0 || this.random.chance(0.5)) this.#closeAtMaster(channel);
-    if (dice !== 1) this.#detached(node);
+    if (random.chance(cutOff)) this.#stateOf(node).cutOffUntilMs = this.cluster.nowMs + random.below(4 * leaseMs);
+    if (dice !== 0 || random.chance(0.5)) channel.closeAtMaster();
+    if (dice !== 1) this.#detach(node);
   }
 
-  elect(node: Node): void {
-    if (!node.alive || (node === this.leader && node.broker.isMaster)) return;
-    const kept = this.committed + this.random.below(this.#log.length - this.committed + 1);
-    if (this.leader !== null) {
-      this.leader.replacedAtMs = this.nowMs;
-      this.leader.phantom = this.#log.length + 1;
-    }
+  elect(node: ClusterNode): void {
+    if (!node.isAlive || (node === this.leader && node.broker.isMaster)) return;
+    const { log, nodes, nowMs } = this.cluster;
+    const kept = this.#committed + this.#random.below(log.commands.length - this.#committed + 1);
     const replaced = this.leader;
+    if (replaced !== null) {
+      this.#stateOf(replaced).replacedAtMs = nowMs;
+      this.#stateOf(replaced).phantom = log.next;
+    }
     this.leader = null;
-    this.#log.length = kept;
+    log.truncate(kept);
     this.#replicateTo(kept);
-    if (replaced !== null && (!this.faults || this.random.chance(0.5))) this.resign(replaced);
+    if (replaced !== null && (!this.faults || this.#random.chance(0.5))) this.resign(replaced);
     this.resign(node);
     this.apply(node, 1e9);
     this.leader = node;
     this.checker.count('elections');
-    for (const { name } of this.nodes) node.heardMs.set(name, this.nowMs);
-    const propose = (commands: readonly Uint8Array[]) => this.#propose(node, commands);
-    node.dispatched.clear();
+    for (const { name } of nodes) node.heardMs.set(name, nowMs);
+    this.#stateOf(node).dispatched.clear();
     this.checker.beginMastership(kept);
-    node.broker.startMastership({ propose });
-    node.broker.master!.setWindow(1 << 20, '');
+    node.lead({ propose: (commands) => this.#propose(node, commands) }, 1 << 20);
   }
 
-  resign(node: Node): void {
+  resign(node: ClusterNode): void {
     if (!node.broker.isMaster || node === this.leader) return;
-    node.broker.resign();
-    for (const channel of [...node.served.values()]) {
-      channel.openAtMaster = false;
-      if (!this.faults || this.random.chance(0.5)) this.#detached(channel.node);
-    }
-    node.served.clear();
+    for (const served of node.resign()) if (!this.faults || this.#random.chance(0.5)) this.#detach(served);
   }
 
-  #propose(node: Node, commands: readonly Uint8Array[]): LogPosition | null {
-    if (this.refusing && this.random.chance(0.7)) return null;
-    if (node !== this.leader) {
-      const first = node.phantom;
-      node.phantom += commands.length;
-      return first as LogPosition;
-    }
-    const first = this.#log.length + 1;
-    for (const command of commands) this.#log.push(command.slice());
+  #propose(node: ClusterNode, commands: readonly Uint8Array[]): LogPosition | null {
+    if (this.refusing && this.#random.chance(0.7)) return null;
+    if (node === this.leader) return this.cluster.log.propose(commands);
+    const state = this.#stateOf(node);
+    const first = state.phantom;
+    state.phantom += commands.length;
     return first as LogPosition;
   }
 
   replicate(count: number): void {
-    if (this.leader !== null) this.#replicateTo(Math.min(this.#log.length, this.committed + count));
+    if (this.leader !== null) this.#replicateTo(Math.min(this.cluster.log.commands.length, this.#committed + count));
   }
 
   #replicateTo(committed: number): void {
-    this.committed = committed;
+    this.#committed = committed;
     this.checker.commit(committed);
   }
 
-  apply(node: Node, count: number): void {
-    const { broker, effects } = node;
-    if (!node.alive || broker.replica.applied >= this.committed) return;
+  apply(node: ClusterNode, count: number): void {
+    if (!node.isAlive || node.applied >= this.#committed) return;
     // A node that gets entries of another master steps down.
     if (node !== this.leader) this.resign(node);
-    for (let i = 0; i < count && broker.replica.applied < this.committed; i++) {
-      const position = broker.replica.applied + 1;
-      broker.apply(position as LogPosition, this.#log[position - 1]!, noRecords, effects);
-    }
+    node.apply(Math.min(count, this.#committed - node.applied));
     this.route(node);
   }
 
   /** Restores the node from the snapshot of another one that has applied more. */
-  restoreSnapshot(node: Node): void {
-    const other = this.random.pick(this.nodes);
+  restoreSnapshot(node: ClusterNode): void {
+    const other = this.#random.pick(this.cluster.nodes);
     this.#checkCapture(other);
-    if (
-      !node.alive ||
-      !other.alive ||
-      node === this.leader ||
-      other.broker.replica.applied <= node.broker.replica.applied
-    )
-      return;
+    if (!node.isAlive || !other.isAlive || node === this.leader || other.applied <= node.applied) return;
     this.resign(node);
     this.checker.count('snapshots');
-    const restore = node.broker.restore(() => {});
-    for (const chunk of other.broker.replica.snapshot()) restore.write(chunk);
-    restore.finish(node.effects);
+    node.restore(other.broker.replica.snapshot(), other.applied);
     this.route(node);
   }
 
   /** A snapshot that is written later, as to a slow disk, must hold the state of its start. */
-  #checkCapture({ broker: { replica } }: Node): void {
+  #checkCapture({ broker: { replica } }: ClusterNode): void {
     const write = (snapshot: Iterable<Uint8Array>) => Buffer.concat(Array.from(snapshot, (chunk) => chunk.slice()));
     const earlier = this.#captured;
     require(earlier === null ||
@@ -249,36 +220,26 @@ export class ProtocolCluster {
     this.#captured = { bytes: write(replica.snapshot()), snapshot: replica.snapshot() };
   }
 
-  crash(node: Node): void {
-    if (!node.alive || this.nodes.filter(({ alive }) => alive).length < 2) return;
+  crash(node: ClusterNode): void {
+    if (!node.isAlive || this.cluster.nodes.filter(({ isAlive }) => isAlive).length < 2) return;
     this.checker.count('crashes');
-    node.alive = false;
-    for (const client of node.clients) if (!client.over) client.disconnected(true);
+    const state = this.#stateOf(node);
+    for (const client of state.clients) if (!client.over) client.disconnected(true);
+    state.clients = [];
     this.checker.died(node.name);
-    node.clients = [];
-    node.effects.length = 0;
-    if (node.channel !== null && this.random.chance(0.7)) this.#closeAtMaster(node.channel);
-    node.channel = null;
-    for (const channel of node.served.values()) {
-      channel.openAtMaster = false;
-      if (this.random.chance(0.7)) this.#detached(channel.node);
-    }
-    node.served.clear();
+    if (node.channel !== null && this.#random.chance(0.7)) node.channel.closeAtMaster();
+    for (const served of node.crash()) if (this.#random.chance(0.7)) this.#detach(served);
     if (this.leader === node) this.leader = null;
   }
 
-  restart(node: Node): void {
-    if (node.alive) return;
-    const fresh = this.#fresh(node.name, node.run + 1);
-    node.broker = fresh.broker;
-    node.run = fresh.run;
-    node.effects = fresh.effects;
-    node.alive = true;
-    this.apply(node, this.random.below(this.committed + 1));
+  restart(node: ClusterNode): void {
+    if (node.isAlive) return;
+    node.restart();
+    this.apply(node, this.#random.below(this.#committed + 1));
   }
 
   pass(ms: number): void {
-    this.nowMs += ms;
+    this.cluster.nowMs += ms;
     // The time at which early deliveries begin changes their order, and no guarantee depends on it.
     this.leader?.broker.master?.beginEarlyDeliveries();
     this.expireLeases();
@@ -287,15 +248,13 @@ export class ProtocolCluster {
   /** Ends the leases of detached nodes, as the host of the master does. */
   expireLeases(): void {
     const master = this.leader;
-    if (master === null || !master.alive || !master.broker.isMaster) return;
-    for (const node of this.nodes) {
-      const channel = master.served.get(node.name);
-      if (channel?.openAtMaster === true) continue;
-      const silentMs = node.alive ? this.nowMs - (master.heardMs.get(node.name) ?? 0) : Infinity;
+    if (master === null || !master.broker.isMaster) return;
+    for (const node of this.cluster.nodes) {
+      if (master.served.has(node.name)) continue;
+      const silentMs = node.isAlive ? this.cluster.nowMs - (master.heardMs.get(node.name) ?? 0) : Infinity;
       if (silentMs < leaseMs) continue;
-      if (silentMs >= leaseMs) this.checker.nodesWithExpiredLease.add(node.name);
-      else this.checker.nodesWithExpiredLease.delete(node.name);
-      master.broker.master?.expireLease(node.name, !node.alive);
+      this.checker.nodesWithExpiredLease.add(node.name);
+      master.broker.master?.expireLease(node.name, !node.isAlive);
     }
   }
 
@@ -304,27 +263,18 @@ export class ProtocolCluster {
   }
 
   /** Passes effects to their clients, at once or after a record has been read. */
-  route(node: Node): void {
+  route(node: ClusterNode): void {
     const { effects } = node;
     for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
       const { session } = effect;
-      const client = node.clients.find(({ id }) => id === session);
+      const client = this.clientsOf(node).find(({ id }) => id === session);
       if (client === undefined || client.over) continue;
-      const isRead = effect.type === 'deliverStored' && this.faults && this.random.chance(0.1);
+      const isRead = effect.type === 'deliverStored' && this.faults && this.#random.chance(0.1);
       const isEnd = effect.type === 'abandonSession' || effect.type === 'closeSession';
       if (!isEnd && (client.waiting.length > 0 || isRead)) client.waiting.push(effect);
-      else if (effect.type === 'deliverStored' && this.faults && this.random.chance(0.01))
+      else if (effect.type === 'deliverStored' && this.faults && this.#random.chance(0.01))
         node.broker.edge.handleUndeliverable(effect);
       else client.effect(effect);
     }
-  }
-
-  #fresh(name: string, run: number): Node {
-    return newNode(name, run, {
-      wallMs: () => 1_000 + this.nowMs,
-      rangeMessages: this.#rangeMessages,
-      servingNodes: () => this.nodes.map((node) => node.name),
-      sendsRefused: () => (this.full ? 'the store is full' : null),
-    });
   }
 }

@@ -1,18 +1,11 @@
 import { everywhere } from '../support/test-bench.ts';
+import type { TestLog } from '../support/test-bench.ts';
+import { require } from '../support/violation.ts';
 import { ByteReader, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { commandType } from '../../src/model/commands/format.ts';
 import { Broker, defaultBrokerOptions, readMessage } from '../../src/index.ts';
 import type { LiveRecords, StoredDelivery } from '../../src/index.ts';
-
-/** The brokers have violated a guarantee. */
-export class Violation extends Error {
-  override readonly name = 'Violation';
-}
-
-export function require(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new Violation(message);
-}
 
 interface Client {
   readonly id: string;
@@ -50,7 +43,7 @@ export function bodyAt(bytes: Uint8Array): string {
  * internal state.
  */
 export class GuaranteeChecker implements LiveRecords {
-  readonly #log: readonly Uint8Array[];
+  readonly #log: TestLog;
   /** A replica without clients, which has applied all committed entries. */
   readonly #replica = new Broker({ ...defaultBrokerOptions, ...everywhere({ maxDeliveries: 1e4 }), node: 'checker' });
   readonly #positions = new Map<string, number>();
@@ -79,7 +72,7 @@ export class GuaranteeChecker implements LiveRecords {
   /** Counts of events, which show that the simulation has reached them. */
   readonly seen: Record<string, number> = {};
 
-  constructor(log: readonly Uint8Array[]) {
+  constructor(log: TestLog) {
     this.#log = log;
   }
 
@@ -98,14 +91,14 @@ export class GuaranteeChecker implements LiveRecords {
   /** Applies the log up to that position, which is committed. */
   commit(upTo: number): void {
     for (let position = this.#replica.replica.applied + 1; position <= upTo; position++) {
-      const bytes = this.#log[position - 1]!;
+      const bytes = this.#log.record(position)!;
       this.#replica.apply(position as LogPosition, bytes, this, []);
       this.#watch(position, bytes);
     }
   }
 
   retain(position: LogPosition): void {
-    const body = bodyAt(this.#log[position - 1]!);
+    const body = bodyAt(this.#log.record(position)!);
     require(!this.#positions.has(body), `${body} was applied twice: at ${this.#positions.get(body)} and ${position}`);
     this.#positions.set(body, position);
     this.#live.add(position);
@@ -118,7 +111,7 @@ export class GuaranteeChecker implements LiveRecords {
   }
 
   release(position: LogPosition): void {
-    const body = bodyAt(this.#log[position - 1]!);
+    const body = bodyAt(this.#log.record(position)!);
     this.#live.delete(position);
     this.#holders.delete(position);
     if (this.#acknowledged.has(position)) return;

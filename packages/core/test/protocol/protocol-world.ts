@@ -1,14 +1,14 @@
 import { SimRandom } from '@lockstep/testkit';
+import type { ClusterNode } from '../support/cluster-node.ts';
+import { require } from '../support/violation.ts';
 import { Client } from './client.ts';
 import { makeRandomRequest } from './client-chance.ts';
-import { require } from './guarantee-checker.ts';
 import type { GuaranteeChecker } from './guarantee-checker.ts';
-import { leaseMs, ProtocolCluster } from './cluster-events.ts';
-import type { Node } from './protocol-node.ts';
+import { ClusterEvents, leaseMs } from './cluster-events.ts';
 
 /** A cluster with random requests and faults between nodes and masters. */
 export class ProtocolWorld {
-  readonly #cluster: ProtocolCluster;
+  readonly #events: ClusterEvents;
   readonly #random: SimRandom;
   /** A separate source of random numbers that decides when the store is full. Null: the store is never full. */
   readonly #fullness: SimRandom | null;
@@ -23,11 +23,11 @@ export class ProtocolWorld {
     this.#faultiness = this.#random.pick([0.01, 0.03, 0.1]);
     this.#queues = ['/queue/a', '/queue/b'].slice(this.#random.below(2));
     this.#partitions = this.#random.chance(0.5);
-    this.#cluster = new ProtocolCluster(this.#random, nodes);
+    this.#events = new ClusterEvents(this.#random, nodes);
   }
 
   get checker(): GuaranteeChecker {
-    return this.#cluster.checker;
+    return this.#events.checker;
   }
 
   run(steps: number): void {
@@ -36,12 +36,12 @@ export class ProtocolWorld {
 
   /** Ends the faults, lets the clients settle all messages, and checks that nothing is left. */
   settle(): void {
-    this.#cluster.faults = false;
-    this.#cluster.refusing = false;
-    this.#cluster.full = false;
-    for (const node of this.#cluster.nodes) this.#cluster.restart(node);
+    this.#events.faults = false;
+    this.#events.refusing = false;
+    this.#events.full = false;
+    for (const node of this.#events.cluster.nodes) this.#events.restart(node);
     // A new master tries undeliverable messages at once.
-    this.#cluster.elect(this.#random.pick(this.#cluster.nodes.filter((node) => node !== this.#cluster.leader)));
+    this.#events.elect(this.#random.pick(this.#events.cluster.nodes.filter((node) => node !== this.#events.leader)));
     this.#rest();
     for (const client of this.#clients) {
       for (const subscription of client.queues) client.settle(subscription, subscription.held, 'ack');
@@ -50,7 +50,7 @@ export class ProtocolWorld {
       if (client.subscriptions.size > 0) client.end('clean');
     }
     this.#rest();
-    const last = this.#connect(this.#cluster.nodes[0]!);
+    const last = this.#connect(this.#events.cluster.nodes[0]!);
     require(last !== null, 'a node accepts no client, though there are no faults');
     for (const destination of this.#queues) last.subscribe(destination, 1e6);
     this.#rest();
@@ -58,7 +58,7 @@ export class ProtocolWorld {
     this.#rest();
     require(last.pending.size === 0, 'the last client waits for an answer');
     require(this.checker.live.size === 0, `messages ${[...this.checker.live].join()} are left`);
-    for (const { name, broker } of this.#cluster.nodes) {
+    for (const { name, broker } of this.#events.cluster.nodes) {
       require(broker.replica.digest() === this.checker.digest, `the state of ${name} differs`);
       require(broker.edge.outstanding === 0, `${name} has ${broker.edge.outstanding} requests outstanding`);
     }
@@ -67,20 +67,20 @@ export class ProtocolWorld {
   #rest(): void {
     let progress = '';
     for (let rounds = 0; rounds < 400; rounds++) {
-      this.#cluster.nowMs += 500;
-      this.#cluster.replicate(1e9);
-      for (const node of this.#cluster.nodes) {
-        this.#cluster.apply(node, 1e9);
-        this.#cluster.attachIfNot(node);
-        this.#cluster.turn(node);
-        this.#cluster.carry(node.channel, 1e9);
-        for (const client of node.clients) this.#cluster.read(client, 1e9);
-        this.#cluster.route(node);
+      this.#events.cluster.nowMs += 500;
+      this.#events.replicate(1e9);
+      for (const node of this.#events.cluster.nodes) {
+        this.#events.apply(node, 1e9);
+        this.#events.attachIfNot(node);
+        this.#events.turn(node);
+        this.#events.carry(node.channel, 1e9);
+        for (const client of this.#events.clientsOf(node)) this.#events.read(client, 1e9);
+        this.#events.route(node);
       }
-      this.#cluster.expireLeases();
+      this.#events.expireLeases();
       const now = JSON.stringify([
-        this.#cluster.logLength,
-        this.#cluster.nodes.map(({ broker, channel }) => [
+        this.#events.cluster.log.commands.length,
+        this.#events.cluster.nodes.map(({ broker, channel }) => [
           broker.replica.applied,
           broker.edge.outstanding,
           channel?.up.length,
@@ -96,62 +96,64 @@ export class ProtocolWorld {
   }
 
   get #clients(): readonly Client[] {
-    return this.#cluster.nodes.flatMap(({ clients }) => clients.filter(({ over }) => !over));
+    return this.#events.cluster.nodes.flatMap((node) => this.#events.clientsOf(node).filter(({ over }) => !over));
   }
 
   #step(): void {
     const random = this.#random;
     const fullness = this.#fullness;
-    if (fullness !== null) this.#cluster.full = fullness.chance(this.#cluster.full ? 0.85 : 0.03);
-    const node = random.pick(this.#cluster.nodes);
-    const client = node.clients.length === 0 ? undefined : random.pick(node.clients);
+    if (fullness !== null) this.#events.full = fullness.chance(this.#events.full ? 0.85 : 0.03);
+    const node = random.pick(this.#events.cluster.nodes);
+    const clients = this.#events.clientsOf(node);
+    const client = clients.length === 0 ? undefined : random.pick(clients);
     if (random.chance(this.#faultiness)) this.#fault(node);
-    if (client !== undefined) this.#cluster.read(client, random.below(4));
+    if (client !== undefined) this.#events.read(client, random.below(4));
     const dice = random.below(90);
     if (dice < 36) this.#ask(node, client);
-    else if (dice < 50) this.#cluster.turn(node);
-    else if (dice < 62) this.#cluster.carry(node.channel, 1 + random.below(6));
-    else if (dice < 72) this.#cluster.replicate(1 + random.below(8));
-    else if (dice < 84) this.#cluster.apply(node, 1 + random.below(8));
-    else if (dice < 88) this.#cluster.attachIfNot(node);
-    else this.#cluster.pass(random.below(6_000));
-    this.#cluster.route(node);
+    else if (dice < 50) this.#events.turn(node);
+    else if (dice < 62) this.#events.carry(node.channel, 1 + random.below(6));
+    else if (dice < 72) this.#events.replicate(1 + random.below(8));
+    else if (dice < 84) this.#events.apply(node, 1 + random.below(8));
+    else if (dice < 88) this.#events.attachIfNot(node);
+    else this.#events.pass(random.below(6_000));
+    this.#events.route(node);
   }
 
-  #fault(node: Node): void {
+  #fault(node: ClusterNode): void {
     const random = this.#random;
     // Some seeds change the master often, others partition nodes.
     const dice = random.below(100);
-    if (this.#cluster.leader === null && dice < 70) this.#cluster.elect(node);
-    else if (dice < (this.#partitions ? 65 : 35)) this.#cluster.breakChannel(node, this.#partitions ? 0.8 : 0.3);
-    else if (dice < (this.#partitions ? 70 : 58)) this.#cluster.elect(node);
-    else if (dice < (this.#partitions ? 71 : 62)) this.#cluster.crash(node);
-    else if (dice < 80) this.#cluster.restart(node);
-    else if (dice < 85) this.#cluster.refusing = random.chance(0.3);
-    else if (dice < 92) this.#cluster.restoreSnapshot(node);
-    else if (dice < 97) this.#cluster.resign(node);
-    else this.#cluster.pass(leaseMs);
+    if (this.#events.leader === null && dice < 70) this.#events.elect(node);
+    else if (dice < (this.#partitions ? 65 : 35)) this.#events.breakChannel(node, this.#partitions ? 0.8 : 0.3);
+    else if (dice < (this.#partitions ? 70 : 58)) this.#events.elect(node);
+    else if (dice < (this.#partitions ? 71 : 62)) this.#events.crash(node);
+    else if (dice < 80) this.#events.restart(node);
+    else if (dice < 85) this.#events.refusing = random.chance(0.3);
+    else if (dice < 92) this.#events.restoreSnapshot(node);
+    else if (dice < 97) this.#events.resign(node);
+    else this.#events.pass(leaseMs);
   }
 
-  #ask(node: Node, client: Client | undefined): void {
+  #ask(node: ClusterNode, client: Client | undefined): void {
     const random = this.#random;
-    if (!node.alive) return;
-    if (client === undefined || (node.clients.length < 4 && random.chance(0.04))) {
+    if (!node.isAlive) return;
+    const clients = this.#events.clientsOf(node);
+    if (client === undefined || (clients.length < 4 && random.chance(0.04))) {
       this.#connect(node);
       return;
     }
     if (client.over) {
-      node.clients = node.clients.filter((one) => one !== client);
+      clients.splice(clients.indexOf(client), 1);
       return;
     }
     if (client.isDone) client.end('clean');
     else makeRandomRequest(client, random, this.#queues);
   }
 
-  #connect(node: Node): Client | null {
+  #connect(node: ClusterNode): Client | null {
     if (!node.broker.edge.isAccepting) return null;
     const client = new Client(`c${++this.#clientCount}`, node.name, node.broker, this.checker, node.effects);
-    node.clients.push(client);
+    this.#events.clientsOf(node).push(client);
     return client;
   }
 }

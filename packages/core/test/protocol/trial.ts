@@ -1,4 +1,4 @@
-import { Violation } from './guarantee-checker.ts';
+import { Violation } from '../support/violation.ts';
 import { ProtocolWorld } from './protocol-world.ts';
 
 const stepCount = 2000;

@@ -1,61 +1,52 @@
-import type { LogPosition } from '@lockstep/kernel';
-
-import { Broker, defaultBrokerOptions } from '../../src/index.ts';
 import type { BrokerEffect, BrokerOptions, MessageAttributes, Request, SubscriptionOptions } from '../../src/index.ts';
-import { bodyOf, newMessage, noRecords, TestLog } from './test-bench.ts';
+import { Cluster } from './cluster.ts';
+import type { ClusterNode } from './cluster-node.ts';
+import { bodyOf, newMessage } from './test-bench.ts';
+import type { TestLog } from './test-bench.ts';
 
 export const names = ['a', 'b', 'c'] as const;
 type Name = (typeof names)[number];
 export const topic = '/topic/t';
 const plain: SubscriptionOptions = { browser: false, noLocal: false, retroactive: false, durableName: null };
 
-interface Node {
-  readonly broker: Broker;
-  readonly effects: BrokerEffect[];
-  /** The master to which it is attached. */
-  master: Name | null;
-  /** False: messages to and from the node are lost. */
-  isReachable: boolean;
-  /** Only messages to the node are lost. */
-  isDeaf: boolean;
-  appliesLog: boolean;
-  applied: number;
-}
-
-/** Three nodes over one log. Each has a subscriber of the topic, whose session has the node's name. */
-export class Cluster {
-  readonly log: TestLog = new TestLog();
-  readonly nodes: Record<Name, Node>;
+/**
+ * Scripted clients on a cluster of three nodes, which may lag or have different masters. Each node has a subscriber of
+ * the topic, whose session has the node's name.
+ */
+export class TopicBench {
+  readonly log: TestLog;
+  readonly nodes: Record<Name, ClusterNode>;
   /** The types of the messages that masters have sent. */
   readonly sentTypes: Set<string> = new Set();
-  nowMs = 1000;
   hasMajority = true;
+  readonly #cluster: Cluster;
   readonly #answers = new Map<number, string>();
   readonly #received = new Map<string, string[]>();
   readonly #ids = new Map<string, Set<string | number>>();
   #token = 0;
 
   constructor(options: Partial<BrokerOptions> = {}) {
-    const now = (): number => this.nowMs;
-    const shared = { ...defaultBrokerOptions, wallMs: now, monotonicMs: now, servingNodes: () => names, ...options };
-    const create = (node: Name): Node => {
-      const broker = new Broker({ ...shared, node, run: 'r' });
-      return { broker, effects: [], master: null, isReachable: true, isDeaf: false, appliesLog: true, applied: 0 };
-    };
-    this.nodes = { a: create('a'), b: create('b'), c: create('c') };
+    this.#cluster = new Cluster({
+      names,
+      options,
+      startMs: 1000,
+      onMasterMessage: (_master, _to, { type }) => this.sentTypes.add(type),
+    });
+    const [a, b, c] = this.#cluster.nodes;
+    this.nodes = { a: a!, b: b!, c: c! };
+    this.log = this.#cluster.log;
     this.lead('a', names);
     for (const name of names) this.subscribe(name, name);
   }
 
   lead(master: Name, followers: readonly Name[]): void {
-    this.nodes[master].broker.startMastership(this.log);
-    this.nodes[master].broker.master!.setWindow(1 << 26, '');
+    this.nodes[master].lead();
     for (const name of followers) this.attach(name, master);
   }
 
   attach(name: Name, master: Name): void {
-    const node = Object.assign(this.nodes[name], { master, isReachable: true, appliesLog: true });
-    node.broker.edge.attach(node.effects);
+    Object.assign(this.nodes[name], { isReachable: true, appliesLog: true });
+    this.nodes[name].attach(this.nodes[master]);
     this.run();
   }
 
@@ -66,11 +57,9 @@ export class Cluster {
 
   /** The node skips the entries that node a has applied. */
   catchUpBySnapshot(name: Name): void {
-    const node = this.nodes[name];
-    const restore = node.broker.restore(() => {});
-    for (const chunk of this.nodes.a.broker.replica.snapshot()) restore.write(chunk);
-    restore.finish(node.effects);
-    Object.assign(node, { applied: this.nodes.a.applied, appliesLog: true });
+    const { broker, applied } = this.nodes.a;
+    this.nodes[name].restore(broker.replica.snapshot(), applied);
+    this.nodes[name].appliesLog = true;
   }
 
   /** Returns the request's token. */
@@ -99,7 +88,7 @@ export class Cluster {
   }
 
   pass(ms: number): void {
-    this.nowMs += ms;
+    this.#cluster.nowMs += ms;
     this.run();
   }
 
@@ -119,43 +108,27 @@ export class Cluster {
 
   run(): void {
     do while (this.exchange());
-    while (this.apply());
+    while (this.#apply());
   }
 
-  /** True: a message was passed. */
+  /** Runs one turn of each node. Its messages arrive before the next node's turn. True: a message was sent. */
   exchange(): boolean {
-    let hasMoved = false;
-    for (const name of names) {
-      const { broker, effects, master, isReachable } = this.nodes[name];
-      broker.beginTurn();
-      broker.flush(effects, this.hasMajority);
-      for (const effect of effects.splice(0)) this.#record(effect);
-      for (const message of broker.edge.takeMessages()) {
-        hasMoved = true;
-        if (isReachable) this.nodes[master!].broker.master?.handleNodeMessage(name, message);
-      }
-      for (const [to, messages] of broker.master?.takeMessages() ?? []) {
-        const node = this.nodes[to as Name];
-        hasMoved = true;
-        for (const { type } of messages) this.sentTypes.add(type);
-        if (node.master !== name || !node.isReachable || node.isDeaf) continue;
-        for (const message of messages) node.broker.edge.handleMasterMessage(message, node.effects);
-      }
+    let sent = 0;
+    for (const node of this.#cluster.nodes) {
+      sent += node.flush(this.hasMajority);
+      for (const effect of node.effects.splice(0)) this.#record(effect);
+      node.channel?.carryUp();
+      sent += node.sendToNodes();
+      for (const channel of node.served.values()) channel.carryDown();
     }
-    return hasMoved;
+    return sent > 0;
   }
 
   /** True: a command was applied. */
-  apply(): boolean {
-    let hasApplied = false;
-    for (const node of Object.values(this.nodes)) {
-      for (const { position, bytes } of node.appliesLog ? this.log.commands.slice(node.applied) : []) {
-        node.broker.apply(position as LogPosition, bytes, noRecords, node.effects);
-        node.applied++;
-        hasApplied = true;
-      }
-    }
-    return hasApplied;
+  #apply(): boolean {
+    let applied = 0;
+    for (const node of this.#cluster.nodes) applied += node.apply();
+    return applied > 0;
   }
 
   #record(effect: BrokerEffect): void {

@@ -1,10 +1,13 @@
-import { LentRequest } from './lent-request.ts';
-import { Broker, defaultBrokerOptions, defaultPolicy, noConsumerAttributes } from '../../src/index.ts';
-import type { BrokerEffect, Effect, Request } from '../../src/index.ts';
 import type { LogPosition } from '@lockstep/kernel';
+import { noConsumerAttributes } from '../../src/index.ts';
+import type { Effect, Request } from '../../src/index.ts';
+import { Cluster } from './cluster.ts';
+import type { ClusterNode } from './cluster-node.ts';
 import { decoded } from './decoded.ts';
+import { LentRequest } from './lent-request.ts';
 import { duplicateAgeMs, duplicateIdsMax, Model } from './model.ts';
-import { readStoredDeliveries, RecordSet, TestLog, newMessage, session as sessionId } from './test-bench.ts';
+import { everywhere, newMessage, session as sessionId } from './test-bench.ts';
+import { require } from './violation.ts';
 
 export type Step =
   | {
@@ -55,25 +58,6 @@ export type Step =
 const queueNames = ['/queue/a', '/queue/b', '/queue/dead'];
 const outcomes = ['ack', 'requeue', 'dead-letter', 'discard'] as const;
 const maxDeliveries = 2;
-/** The wall clock of all nodes. It advances each time that it is read. */
-let now = 1;
-/** The monotonic clock of all nodes, which advances only at the end. */
-let waitedMs = 0;
-const nodes = ['n0', 'n1', 'n2'];
-
-function newBroker(node: string): Broker {
-  const policy = { ...defaultPolicy, maxDeliveries, deadLetterQueue: '/queue/dead' };
-  const duplicates = { duplicateIdsMax, duplicateAgeMs };
-  return new Broker({
-    ...defaultBrokerOptions,
-    ...duplicates,
-    policyOf: () => policy,
-    wallMs: () => ++now,
-    monotonicMs: () => waitedMs,
-    node,
-    run: 'r',
-  });
-}
 
 /** A snapshot that may not have been read yet. */
 interface TakenSnapshot {
@@ -85,19 +69,14 @@ interface TakenSnapshot {
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 /**
- * Three nodes with a session each, one of them master, and a replica without sessions. Each effect is checked by the model.
+ * Runs steps on a cluster of three nodes with a session each. Each effect is checked by the model.
  * All replicas apply the same commands together, and no message between nodes is lost under one master.
  */
 export class World {
   readonly #model = new Model(maxDeliveries);
-  readonly #log: TestLog;
-  readonly #brokers = nodes.map(newBroker);
-  #watcher = newBroker('watcher');
-  /** The records that each replica refers to. Those of the replica without sessions (`watcher`) come last. */
-  readonly #records = [...nodes, 'watcher'].map(() => new RecordSet());
-  readonly #effects: BrokerEffect[][] = nodes.map(() => []);
-  #master = 0;
-  #applied = 0;
+  readonly #cluster: Cluster;
+  /** The wall clock of all nodes. It advances each time that it is read. The monotonic one advances only at the end. */
+  #wallMs = 1;
   #token = 0;
   #bodies = 0;
   #generation = [0, 0, 0];
@@ -115,10 +94,16 @@ export class World {
 
   /** `firstPosition`: the first position of the log. */
   constructor(firstPosition: number) {
-    this.#log = new TestLog(firstPosition);
-    now = 1;
-    waitedMs = 0;
-    this.#lead(0);
+    const options = {
+      ...everywhere({ maxDeliveries, deadLetterQueue: '/queue/dead' }),
+      duplicateIdsMax,
+      duplicateAgeMs,
+      wallMs: () => ++this.#wallMs,
+      servingNodes: () => [],
+    };
+    const onApplied = (position: number, command: Uint8Array): void => this.#checkApplied(position, command);
+    this.#cluster = new Cluster({ options, firstPosition, startMs: 0, onApplied });
+    this.#cluster.lead(0);
     this.#settleDown();
   }
 
@@ -137,14 +122,14 @@ export class World {
       case 'end':
         return this.#end(step);
       case 'apply':
-        for (let i = 0; i < step.count; i++) this.#applyNext();
+        for (let i = 0; i < step.count; i++) this.#cluster.applyNext();
         return this.#turn(true);
       case 'flush':
         return this.#turn(step.dispatch);
       case 'refuse':
         // Handles the earlier messages before the log begins or stops refusing.
         this.#turn(true);
-        this.#log.refusing = step.refusing;
+        this.#cluster.log.refusing = step.refusing;
         return;
       case 'snapshot':
         this.#snapshot = this.#takeSnapshot();
@@ -158,15 +143,15 @@ export class World {
 
   /** Completes all requests, and compares the messages that are left with the model. */
   finish(): void {
-    this.#log.refusing = false;
+    this.#cluster.log.refusing = false;
     this.#settleDown();
-    this.#check(this.#model.inFlight.size === 0, `${[...this.#model.inFlight.keys()].join()} were never settled`);
+    require(this.#model.inFlight.size === 0, `${[...this.#model.inFlight.keys()].join()} were never settled`);
     for (const [session, asked] of this.#asked)
-      this.#check(asked.size === 0, `${session} has had no reply to ${[...asked.keys()].join()}`);
+      require(asked.size === 0, `${session} has had no reply to ${[...asked.keys()].join()}`);
     this.#restore(7);
     // Rejected dead letters become due.
-    now += 2000;
-    waitedMs += 2000;
+    this.#wallMs += 2000;
+    this.#cluster.nowMs += 2000;
     this.#changeMaster(0, 1);
     for (const session of [0, 1, 2]) this.#end({ type: 'end', session, lost: false });
     for (const queue of [0, 1, 2]) {
@@ -175,15 +160,11 @@ export class World {
     this.#settleDown();
     for (const queue of queueNames) {
       const left = this.#model.ready(queue).map(({ body }) => body);
-      this.#check(left.length === 0, `${queue} still has ${left.join()}`);
+      require(left.length === 0, `${queue} still has ${left.join()}`);
     }
-    const depth = this.#brokers[0]!.status.queues().reduce((sum, status) => sum + status.depth, 0);
-    this.#check(depth === [...this.#model.queues.values()].flat().length, `${depth} messages are in the queues`);
-    this.#compareDigests();
-  }
-
-  #check(condition: boolean, message: string): asserts condition {
-    if (!condition) throw new Error(message);
+    const depth = this.#cluster.nodes[0]!.broker.status.queues().reduce((sum, status) => sum + status.depth, 0);
+    require(depth === [...this.#model.queues.values()].flat().length, `${depth} messages are in the queues`);
+    this.#cluster.compareDigests();
   }
 
   #session(number: number): string {
@@ -204,7 +185,7 @@ export class World {
     if ('token' in request)
       this.#asked.getOrInsertComputed(request.session, () => new Map()).set(request.token, bodies);
     const lent = new LentRequest(request);
-    this.#brokers[number]!.edge.handle(lent.request, this.#effects[number]!);
+    this.#cluster.handle(number, lent.request);
     lent.overwrite();
   }
 
@@ -221,7 +202,7 @@ export class World {
 
   /** A SUBSCRIBE waits for the session's earlier requests. They are applied first, so that the model does not have to wait. */
   #subscribe({ session, queue, prefetch, bytes, rank }: Extract<Step, { type: 'subscribe' }>): void {
-    if (this.#log.refusing) return;
+    if (this.#cluster.log.refusing) return;
     this.#settleDown();
     const subscription = ++this.#subscription;
     const destination = queueNames[queue]!;
@@ -232,7 +213,7 @@ export class World {
     this.#model.consumers.push({ ...consumer, messagesMax: prefetch, bytesMax: bytes, newest: new Map() });
     this.#marking = true;
     do this.#turn(true);
-    while (this.#applyNext());
+    while (this.#cluster.applyNext());
     this.#marking = false;
     this.#settleDown();
   }
@@ -244,7 +225,7 @@ export class World {
 
   #unsubscribe({ session, which }: Extract<Step, { type: 'unsubscribe' }>): void {
     const consumer = this.#consumer(session, which);
-    if (consumer === undefined || this.#log.refusing) return;
+    if (consumer === undefined || this.#cluster.log.refusing) return;
     this.#settleDown();
     const { subscription } = consumer;
     this.#handle(session, { ...this.#base(session), type: 'unsubscribe', subscription });
@@ -292,7 +273,7 @@ export class World {
   }
 
   #end({ session, lost }: Extract<Step, { type: 'end' }>): void {
-    if (this.#log.refusing) return;
+    if (this.#cluster.log.refusing) return;
     const name = this.#session(session);
     // If the session has a COMMIT in flight, the COMMIT is completed first. Otherwise the session's consumers would
     // exist until the transaction is decided, and the master could still deliver messages to them.
@@ -308,146 +289,88 @@ export class World {
     this.#generation[session]!++;
   }
 
-  /** Applies the next command to all replicas. */
-  #applyNext(): boolean {
-    const command = this.#log.commands[this.#applied];
-    if (command === undefined) return false;
-    this.#applied++;
-    const { bytes } = command;
-    const position = command.position as LogPosition;
-    const operation = decoded(bytes);
-    const wrong = operation === null ? null : this.#model.apply(position, operation);
-    this.#check(wrong === null, wrong ?? '');
-    for (const [index, broker] of this.#brokers.entries()) {
-      broker.apply(position, bytes, this.#records[index]!, this.#effects[index]!);
-    }
-    const effects: BrokerEffect[] = [];
-    this.#watcher.apply(position, bytes, this.#records.at(-1)!, effects);
-    this.#check(effects.length === 0, 'a node without sessions has effects');
+  #checkApplied(position: number, command: Uint8Array): void {
+    const operation = decoded(command);
+    const wrong = operation === null ? null : this.#model.apply(position as LogPosition, operation);
+    require(wrong === null, wrong ?? '');
+    require(this.#cluster.watcher.effects.length === 0, 'a node without sessions has effects');
     const { live } = this.#model;
-    for (const { positions } of this.#records) this.#checkRecords(positions, live);
-    return true;
+    for (const replica of this.#cluster.replicas) this.#checkRecords(replica, live);
   }
 
   /** The records must always be those of the messages in the model. */
-  #checkRecords(positions: ReadonlySet<number>, live: readonly number[]): void {
+  #checkRecords({ records: { positions } }: ClusterNode, live: readonly number[]): void {
     const missing = live.find((position) => !positions.has(position));
-    this.#check(missing === undefined, `the record of ${missing} was released`);
-    this.#check(positions.size === live.length, `${positions.size} records are kept for ${live.length} messages`);
+    require(missing === undefined, `the record of ${missing} was released`);
+    require(positions.size === live.length, `${positions.size} records are kept for ${live.length} messages`);
   }
 
-  /** Lets the nodes exchange messages until there are none. */
+  /** Lets the nodes exchange messages until there are none, and checks the result. */
   #turn(dispatch: boolean): void {
-    const master = this.#brokers[this.#master]!;
-    for (let quiet = false; !quiet;) {
-      quiet = true;
-      for (const [index, broker] of this.#brokers.entries()) {
-        broker.beginTurn();
-        broker.flush(this.#effects[index]!, false);
-        for (const message of broker.edge.takeMessages()) {
-          quiet = false;
-          this.#check(
-            master.master!.handleNodeMessage(nodes[index]!, message),
-            `${nodes[index]} sent an invalid message`,
-          );
-        }
-      }
-      // The master gets the nodes' messages first, so that it dispatches nothing to a consumer that has left.
-      master.flush(this.#effects[this.#master]!, dispatch);
-      for (const [node, messages] of master.master!.takeMessages()) {
-        const index = nodes.indexOf(node);
-        for (const message of messages) this.#brokers[index]!.edge.handleMasterMessage(message, this.#effects[index]!);
-        quiet = false;
-      }
-    }
+    this.#cluster.exchange(dispatch ? 'afterNodes' : 'never');
     this.#takeEffects(dispatch);
-    const idle = dispatch && !this.#log.refusing && !this.#marking ? this.#model.idleQueue() : null;
-    this.#check(idle === null, `after a turn ${idle}`);
+    const idle = dispatch && !this.#cluster.log.refusing && !this.#marking ? this.#model.idleQueue() : null;
+    require(idle === null, `after a turn ${idle}`);
   }
 
   #settleDown(): void {
     do this.#turn(true);
-    while (this.#applyNext());
+    while (this.#cluster.applyNext());
     this.#turn(true);
   }
 
   /** Checks the deliveries of all nodes in the order of their queues. */
   #takeEffects(dispatch: boolean): void {
-    const recordAt = (position: number): Uint8Array => this.#log.record(position)!;
     const deliveries: Delivery[] = [];
-    for (const [index, effects] of this.#effects.entries()) {
-      for (const effect of readStoredDeliveries(this.#brokers[index]!, effects, recordAt)) {
-        this.#check(effect.type !== 'closeSession', 'a session was closed');
-        if (effect.type === 'deliver') deliveries.push(effect);
-        else if (effect.type === 'reply') this.#reply(effect);
-      }
-      effects.length = 0;
+    for (const effect of this.#cluster.takeEffects()) {
+      require(effect.type !== 'closeSession', 'a session was closed');
+      if (effect.type === 'deliver') deliveries.push(effect);
+      else if (effect.type === 'reply') this.#reply(effect);
     }
-    this.#check(dispatch || deliveries.length === 0, 'a message was dispatched while dispatch was not allowed');
+    require(dispatch || deliveries.length === 0, 'a message was dispatched while dispatch was not allowed');
     for (const effect of deliveries.sort((a, b) => this.#model.order(a.tag, b.tag))) {
-      const wrong = this.#model.deliver(effect, this.#log.refusing);
-      this.#check(wrong === null, wrong ?? '');
+      const wrong = this.#model.deliver(effect, this.#cluster.log.refusing);
+      require(wrong === null, wrong ?? '');
     }
   }
 
   #reply({ session, token, refusal }: Extract<Effect, { type: 'reply' }>): void {
     const bodies = this.#asked.get(session)?.get(token);
-    this.#check(bodies !== undefined, `${session} has a reply to ${token}, which it did not ask for`);
+    require(bodies !== undefined, `${session} has a reply to ${token}, which it did not ask for`);
     this.#asked.get(session)!.delete(token);
     const lacking = bodies.filter((body) => this.#model.sent.has(body) !== (refusal === null));
-    this.#check(lacking.length === 0, `${lacking.join()}: the reply to ${session} does not agree with the queues`);
+    require(lacking.length === 0, `${lacking.join()}: the reply to ${session} does not agree with the queues`);
     const isBehind = refusal?.code === 'behind-refused';
-    this.#check(isBehind === this.#behind.has(token), `${session} has the wrong reply to ${token}: ${refusal?.code}`);
+    require(isBehind === this.#behind.has(token), `${session} has the wrong reply to ${token}: ${refusal?.code}`);
   }
 
   #takeSnapshot(): TakenSnapshot {
-    const broker = this.#brokers[this.#master]!;
-    return { chunks: broker.replica.snapshot(), applied: this.#applied, digest: broker.replica.digest() };
+    const { broker, applied } = this.#cluster.master;
+    return { chunks: broker.replica.snapshot(), applied, digest: broker.replica.digest() };
   }
 
-  /** Restores a new replica from the last snapshot, in pieces of `cut` bytes. It then applies the later commands. */
+  /** Restores a new watcher from the last snapshot, in pieces of `cut` bytes. It then applies the later commands. */
   #restore(cut: number): void {
     const { chunks, applied, digest } = this.#snapshot ?? this.#takeSnapshot();
+    const { watcher, master } = this.#cluster;
     this.#snapshot = null;
-    const replica = newBroker('watcher');
-    const records = new RecordSet();
-    const restore = replica.restore((position) => records.retain(position));
-    for (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; at += cut) restore.write(chunk.slice(at, at + cut));
-    }
-    restore.finish([]);
-    this.#check(replica.replica.digest() === digest, 'the restored state differs from that of the snapshot');
-    for (const { position, bytes } of this.#log.commands.slice(applied, this.#applied)) {
-      replica.apply(position as LogPosition, bytes, records, []);
-    }
-    this.#checkRecords(records.positions, this.#model.live);
-    this.#watcher = replica;
-    this.#records[this.#records.length - 1] = records;
-    this.#compareDigests();
+    watcher.restart();
+    watcher.restore(inPieces(chunks, cut), applied);
+    require(watcher.broker.replica.digest() === digest, 'the restored state differs from that of the snapshot');
+    watcher.apply(master.applied - applied);
+    this.#checkRecords(watcher, this.#model.live);
+    this.#cluster.compareDigests();
   }
 
-  #compareDigests(): void {
-    const digests = new Set([...this.#brokers, this.#watcher].map((replica) => replica.replica.digest()));
-    this.#check(digests.size === 1, `the replicas differ: ${[...digests].join()}`);
-  }
-
-  /** Starts a new mastership. The first `kept` commands in flight are committed, and the others are lost. Sessions keep their messages. */
+  /** See `Cluster.changeMaster`. Sessions keep their messages. */
   #changeMaster(kept: number, to: number): void {
-    this.#brokers[this.#master]!.resign();
-    for (const [index, broker] of this.#brokers.entries()) broker.edge.detach(this.#effects[index]!);
-    for (let i = 0; i < kept; i++) this.#applyNext();
-    this.#log.truncate(this.#applied);
-    this.#log.refusing = false;
-    this.#lead((this.#master + to) % nodes.length);
-    this.#compareDigests();
+    this.#cluster.log.refusing = false;
+    this.#cluster.changeMaster(to, kept);
+    this.#cluster.compareDigests();
     this.#turn(true);
   }
+}
 
-  #lead(index: number): void {
-    this.#master = index;
-    const master = this.#brokers[index]!;
-    master.startMastership(this.#log);
-    master.master!.setWindow(1 << 26, '');
-    for (const [i, broker] of this.#brokers.entries()) broker.edge.attach(this.#effects[i]!);
-  }
+function* inPieces(chunks: Iterable<Uint8Array>, bytes: number): Iterable<Uint8Array> {
+  for (const chunk of chunks) for (let at = 0; at < chunk.length; at += bytes) yield chunk.slice(at, at + bytes);
 }

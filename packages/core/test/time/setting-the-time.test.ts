@@ -3,7 +3,7 @@ import { defaultBrokerOptions, endlessRepeat } from '../../src/index.ts';
 import type { DestinationPolicy, MessageSchedule, Request } from '../../src/index.ts';
 import type { BrokerTime } from '../../src/time/broker-time.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
-import { Cluster } from '../support/features/cluster.ts';
+import { Cluster } from '../support/cluster.ts';
 import {
   delay,
   deliveries,
@@ -287,20 +287,20 @@ for (const isAttached of [true, false])
     `a slave that is ${isAttached ? 'attached' : 'away'} follows a time that is set back by minutes`,
     async (t) => {
       const delivered: string[] = [];
-      const cluster = new Cluster(defaultBrokerOptions, (effects) => delivered.push(...deliveries(effects)));
-      const time = cluster.master.time as BrokerTime;
-      time.setFromMaster(cluster.now + 300_000);
-      cluster.pass(2000, () => {});
+      const cluster = Cluster.started({ onEffects: (effects) => delivered.push(...deliveries(effects)) });
+      const time = cluster.master.broker.time as BrokerTime;
+      time.setFromMaster(cluster.nowMs + 300_000);
+      cluster.pass(2000);
       time.setToWallClock();
-      if (isAttached) cluster.pass(1000, () => {});
+      if (isAttached) cluster.pass(1000);
       else {
         // The master's next report is later than the last one that the slave has.
         cluster.master.resign();
-        cluster.now += 400_000;
+        cluster.nowMs += 400_000;
         cluster.changeMaster(0, 0);
       }
       cluster.handle(1, { ...subscribe('c', 1, q), token: 1 } as Request);
-      cluster.handle(0, { ...send('p', q, 'm', { expiresAtMs: cluster.now + 60_000 }), token: 2 } as Request);
+      cluster.handle(0, { ...send('p', q, 'm', { expiresAtMs: cluster.nowMs + 60_000 }), token: 2 } as Request);
       cluster.rest();
       t.same(delivered, ['c/1 m']);
     },

@@ -1,13 +1,10 @@
 import type { Effect } from '../../../src/index.ts';
 import { bodyOf } from '../test-bench.ts';
+import { require } from '../violation.ts';
 import type { Copy, Model, Subscription, GroupOwnership } from './model.ts';
 import { dead } from './rules.ts';
 
 export type Delivery = Extract<Effect, { type: 'deliver' }>;
-
-export function require(condition: boolean, otherwise: string): asserts condition {
-  if (!condition) throw new Error(otherwise);
-}
 
 /** Where the broker has a choice, this class checks that the model allows the delivery that the broker has chosen. */
 export class DeliveryChecker {

@@ -1,17 +1,18 @@
-import { defaultBrokerOptions, noConsumerAttributes } from '../../../src/index.ts';
+import { noConsumerAttributes } from '../../../src/index.ts';
 import type { Effect, Request, Settlement } from '../../../src/index.ts';
+import { Cluster } from '../cluster.ts';
 import { bodyOf, newMessage, session as sessionId } from '../test-bench.ts';
 import type { UnsentRequest } from '../test-bench.ts';
-import { Cluster } from './cluster.ts';
+import { require } from '../violation.ts';
 import { Model } from './model.ts';
 import type { Copy, Held, Subscription, SubscribeOptions } from './model.ts';
-import { DeliveryChecker, require } from './delivery-checker.ts';
+import { DeliveryChecker } from './delivery-checker.ts';
 import type { Delivery } from './delivery-checker.ts';
+import { compareReplicas, listStored, restoreReplicas } from './replicas.ts';
 import { dead, isTopic, policyOf, selects } from './rules.ts';
 import type { Disturbance, SendStep, SettleStep, Step, SubscribeStep } from './steps.ts';
 
 const options = {
-  ...defaultBrokerOptions,
   policyOf,
   hasQueueLimits: () => true,
   filterOf: (selector: string) => ({
@@ -44,17 +45,17 @@ export class Scenario {
 
   /** `firstPosition`: the first position of the log. */
   constructor(firstPosition: number) {
-    this.#cluster = new Cluster(options, (effects) => this.#take(effects), firstPosition);
+    this.#cluster = Cluster.started({ options, firstPosition, onEffects: (effects) => this.#take(effects) });
   }
 
   run(step: Step): void {
-    this.#model.now = this.#cluster.now;
+    this.#model.now = this.#cluster.nowMs;
     const { disturbed } = step;
     this.#model.isCut = disturbed !== null && disturbed.reached < 3 && step.do !== 'pass';
     this.#do(step);
     this.#rest(disturbed);
     this.#compare();
-    if (step.do === 'restore') this.#cluster.restore(step.slave);
+    if (step.do === 'restore') restoreReplicas(this.#cluster, step.slave);
     if (step.do === 'restore') this.#rest(null);
   }
 
@@ -65,8 +66,7 @@ export class Scenario {
     for (const by of [0, 1, 2, 3]) this.#end(by, 'clean');
     this.#rest(null);
     this.#compare();
-    const difference = this.#cluster.difference;
-    require(difference === null, difference ?? '');
+    compareReplicas(this.#cluster);
   }
 
   #do(step: Step): void {
@@ -101,14 +101,24 @@ export class Scenario {
 
   #rest(disturbed: Disturbance | null): void {
     if (disturbed !== null) {
-      this.#cluster.turn(disturbed.applied, disturbed.reached);
-      this.#cluster.changeMaster(disturbed.to, disturbed.kept);
+      this.#disturb(disturbed);
       this.#model.masterChanged();
       this.#deliveryChecker.masterChanged();
     }
     this.#cluster.rest();
     this.#adoptOrder();
     require(this.#asked.size === 0, `no answer to ${[...this.#asked.keys()].join()}`);
+  }
+
+  /** Runs turns in which the master's messages reach only the first nodes, and then changes the master. */
+  #disturb({ applied, reached, to, kept }: Disturbance): void {
+    const cluster = this.#cluster;
+    const unreached = cluster.nodes.slice(reached);
+    for (const node of unreached) node.isDeaf = true;
+    cluster.turn();
+    for (let i = 0; i < applied && cluster.applyNext(); i++) cluster.turn();
+    for (const node of unreached) node.isDeaf = false;
+    cluster.changeMaster(to, kept);
   }
 
   #client(by: number): string {
@@ -351,7 +361,7 @@ export class Scenario {
 
   #pause(queue: string): void {
     const isPaused = this.#model.paused.has(queue);
-    this.#cluster.master.master!.queueAdmin!.pause(queue, !isPaused);
+    this.#cluster.master.broker.master!.queueAdmin!.pause(queue, !isPaused);
     if (isPaused) this.#model.paused.delete(queue);
     this.#cluster.rest();
     if (!isPaused) this.#model.paused.add(queue);
@@ -361,7 +371,7 @@ export class Scenario {
   #moment(): void {
     this.#deliveryChecker.checkChoices();
     const { subscriptions } = this.#model;
-    this.#model.now = this.#cluster.now;
+    this.#model.now = this.#cluster.nowMs;
     const before = new Set(this.#model.copies);
     this.#model.sendDue();
     for (const copy of this.#model.copies) if (!before.has(copy)) this.#deliveryChecker.moved.add(copy);
@@ -419,7 +429,7 @@ export class Scenario {
 
   /** The order of deliveries from different queues is the master's choice, which decides what times out first. */
   #adoptOrder(): void {
-    const { queues } = this.#cluster.master.replica.state;
+    const { queues } = this.#cluster.master.broker.replica.state;
     const numberOf = ({ copy, position }: Held): number => {
       const list = queues.get(copy?.queue ?? '')?.list;
       return list?.find(position) === true ? list.deliveryNumber : 0;
@@ -462,7 +472,7 @@ export class Scenario {
   /** Compares the queues with those of the model. */
   #compare(): void {
     this.#deliveryChecker.checkChoices();
-    const stored = this.#cluster.stored.filter(({ body }) => !this.#model.mayLinger(body));
+    const stored = listStored(this.#cluster).filter(({ body }) => !this.#model.mayLinger(body));
     const isThere = (copy: Copy): boolean =>
       stored.some(({ queue, body }) => queue === copy.queue && body === copy.body);
     const { copies } = this.#model;
