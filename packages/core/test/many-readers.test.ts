@@ -1,7 +1,7 @@
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
-import { MergeRoom, StreamMerge } from '../src/edge/streams/stream-merge.ts';
+import { MergeBudget, StreamMerge } from '../src/edge/streams/stream-merge.ts';
 import { got, hour, read, topics } from './support/stream-readers.ts';
 import { Bench, send, settle, tags, unsubscribe } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
@@ -10,8 +10,8 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, i
 
 t.test('the readers of a node together keep a bounded number of streams, and one alone keeps all', async (t) => {
   const streams = numbers(2000).map(String);
-  const room = new MergeRoom(() => streams.length);
-  const merges = numbers(100).map(() => new StreamMerge(room));
+  const budget = new MergeBudget(() => streams.length);
+  const merges = numbers(100).map(() => new StreamMerge(budget));
   const fill = (merge: StreamMerge): void => streams.forEach((name, i) => merge.add(name, 1 + ((i * 7919) % 2000)));
   const countKept = (merge: StreamMerge): number => streams.filter((name) => merge.positionOf(name) > 0).length;
   merges.forEach(fill);

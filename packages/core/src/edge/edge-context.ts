@@ -5,7 +5,7 @@ import type { WindowFreeze } from '../model/prefetch-window.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeOutbox } from './nodes/node-outbox.ts';
-import type { MergeRoom } from './streams/stream-merge.ts';
+import type { MergeBudget } from './streams/stream-merge.ts';
 
 export interface EdgeOptions extends BrokerOptions {
   /** See `BrokerTime.delayStartMs`. */
@@ -26,6 +26,6 @@ export interface EdgeContext {
   readonly turns: TurnList<BrokerEffect[]>;
   /** Messages that clients may still receive in this turn of the event loop. */
   readonly turnBudget: TurnBudget;
-  readonly mergeRoom: MergeRoom;
+  readonly mergeBudget: MergeBudget;
   readonly freeze: WindowFreeze;
 }

@@ -18,7 +18,7 @@ import { ProposalSequence } from './nodes/proposal-sequence.ts';
 import { Pulls } from './queues/pulls.ts';
 import { QueueSubscriptions } from './queues/queue-subscriptions.ts';
 import { SettlementBatch } from './queues/settlement-batch.ts';
-import { MergeRoom } from './streams/stream-merge.ts';
+import { MergeBudget } from './streams/stream-merge.ts';
 import { StreamReaders } from './streams/stream-readers.ts';
 import { TopicFanOut } from './topics/topic-fan-out.ts';
 import type { CloseSlow } from './topics/topic-fan-out.ts';
@@ -37,7 +37,7 @@ export class EdgeParts implements EdgeContext {
   readonly outbox: NodeOutbox = new NodeOutbox();
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
-  readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.nonEmpty.size);
+  readonly mergeBudget: MergeBudget = new MergeBudget(() => this.state.messages.streams.nonEmpty.size);
   readonly freeze: WindowFreeze = { isOn: false };
   /** See `NodePressure`. */
   refusesConsumers = false;

@@ -68,7 +68,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
   ) {
     this.#pace = pace;
     this.#context = context;
-    this.#merge = new StreamMerge(context.mergeRoom);
+    this.#merge = new StreamMerge(context.mergeBudget);
     this.sources = sources;
     this.alias = alias;
     this.#places = alias === null ? sources : [...sources, alias.name];
@@ -90,7 +90,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
   }
 
   unreadStreams(): readonly (Queue | undefined)[] | null {
-    const names = this.#refilling === null ? this.#merge.queues : null;
+    const names = this.#refilling === null ? this.#merge.unreadStreams : null;
     return names && Array.from(names, (name) => this.#context.state.queues.get(name));
   }
 

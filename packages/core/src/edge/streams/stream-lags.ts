@@ -19,7 +19,7 @@ const streamCost = 5;
 /**
  * Counts the stored messages that each reader has not got. Readers of the same pattern share one pass over its streams, so
  * the work does not grow with readers times streams. A reader that knows its `unreadStreams` is counted by itself,
- * because the `MergeRoom` limits the number of these.
+ * because the `MergeBudget` limits the number of these.
  */
 export function* countLags<Reader extends LaggingReader>(readers: readonly Reader[]): Steps<Map<Reader, number>> {
   const lags = new Map<Reader, number>();
