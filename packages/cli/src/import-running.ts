@@ -9,20 +9,22 @@ import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { confirmPlan, mayAsk, needsConfirmation, printChange, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
-import { checkExport, isDamagedExport, refuseHostRemoval } from './offline/check-export.ts';
-import type { CheckedExport, CheckExportFlags } from './offline/check-export.ts';
+import { checkExport } from './offline/check-export.ts';
+import type { CheckedExport, CommonImportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
 import type { CommandPorts, MachinePorts } from './offline/command-ports.ts';
 import { eachExportLine, readItemSelector, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
+import { refuseHostRemoval } from './offline/exported-settings.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
+import { isDamagedExport } from './offline/scan-export.ts';
 import { describeFullHost, formatCount } from './offline/texts.ts';
 import { BrokerView } from './reconcile/broker-view.ts';
 import { hasLog, hasLogOrState, readHead } from './reconcile/log-file.ts';
 import { reconcileWith } from './reconcile/reconcile.ts';
 import { describeDetails } from './reconcile/report.ts';
 
-export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {
+export interface ImportRunningFlags extends AdminFlags, CommonImportFlags {
   readonly yes?: boolean;
 }
 
@@ -92,7 +94,7 @@ function describeChange(document: SettingsDocument | undefined, change: ChangeRe
  */
 export async function sendExport(
   { file, damages }: CheckedExport,
-  flags: CheckExportFlags,
+  flags: CommonImportFlags,
   blocks: BlockSender,
   machine: MachinePorts,
   isLocal = false,

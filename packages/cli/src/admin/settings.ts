@@ -80,11 +80,10 @@ export async function showHistory(flags: SettingsFlags): Promise<void> {
 export async function applySettings(file: string | undefined, flags: SettingsFlags): Promise<void> {
   if ((file === undefined) === (flags.revision === undefined))
     throw new CommandError(exitCodes.usage, 'name either a file, or an earlier revision with --revision');
-  const { isExport, readExportedSettings, checkExport } = await import('../offline/check-export.ts');
+  const { isExport, checkExport } = await import('../offline/check-export.ts');
   const links = flags.withLinks === true && { withLinks: true };
   if (file !== undefined && (await isExport(file))) {
-    await checkExport(file, { settings: true, json: true });
-    const document = await readExportedSettings(file, []);
+    const { settings: document } = await checkExport(file, { settings: true, json: true });
     await confirmChange('/api/v1/settings', { document, ...links }, flags);
     return;
   }

@@ -22,16 +22,17 @@ import {
   whileLocked,
   withFileErrors,
 } from './offline-data.ts';
-import { checkExport, refuseHostRemoval } from './check-export.ts';
-import type { CheckedExport, CheckExportFlags } from './check-export.ts';
+import { checkExport } from './check-export.ts';
+import type { CheckedExport, CommonImportFlags } from './check-export.ts';
 import { thisMachine } from './command-ports.ts';
 import { readTargetQueue } from './export-lines.ts';
+import { refuseHostRemoval } from './exported-settings.ts';
 import { withOpenInputs } from './open-inputs.ts';
 import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { describeFullHost, formatCount } from './texts.ts';
 
-export interface ImportFlags extends CheckExportFlags {
+export interface ImportFlags extends CommonImportFlags {
   /** For a new directory. */
   readonly broker?: string;
   readonly node?: string;
@@ -123,7 +124,7 @@ async function importIntoDisk(
   disk: Disk,
   owner: DataOwner,
   checked: CheckedExport,
-  flags: CheckExportFlags,
+  flags: CommonImportFlags,
   restore: { readonly changes: string | undefined } | null = null,
 ): Promise<number> {
   const { settings } = checked;

@@ -12,19 +12,12 @@ import { admitConfiguredNodes, restorePath, surveyData } from '@lockstep/raft-lo
 import { readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
-import {
-  describeNeededPolicies,
-  isDamagedExport,
-  printDamages,
-  readExportedSettings,
-  refuseUnreadable,
-  salvageSettings,
-  scanExport,
-  warnOfBranches,
-} from '../offline/check-export.ts';
+import { describeNeededPolicies, warnOfBranches } from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
+import { readIntactSettings, salvageSettings } from '../offline/exported-settings.ts';
 import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, whileLocked, withFileErrors } from '../offline/offline-data.ts';
+import { isDamagedExport, printDamages, refuseUnreadable, scanExport } from '../offline/scan-export.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { withOpenInputs } from '../offline/open-inputs.ts';
 import { describeBranches, formatCount } from '../offline/texts.ts';
@@ -313,10 +306,10 @@ async function planImport(
     throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
   await requireEmpty(directory);
   const scan = await scanExport(file, { partial, json }, thisMachine);
-  const isDamaged = scan.count > 0;
+  const isDamaged = scan.damageCount > 0;
   const head = await readHead(file, thisMachine);
   const hasSettings = head['settings'] !== undefined;
-  const settings = !hasSettings ? null : await (isDamaged ? salvageSettings(file) : readExportedSettings(file, []));
+  const settings = !hasSettings ? null : await (isDamaged ? salvageSettings(file) : readIntactSettings(file, scan));
   if (isDamaged && scan.items === 0 && settings === null) throw refuseUnreadable(file, scan);
   if (!json) printDamages(file, scan, thisMachine);
   await warnOfBranches(file, thisMachine);
@@ -330,7 +323,7 @@ async function planImport(
     `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}; waiting messages are marked as redelivered`,
     `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later; messages that were consumed later come again`,
     ...(isDamaged ? describeSalvage(head, settings) : []),
-    ...(scan.streamItems > 0 && settings?.['destinations'] === undefined
+    ...(scan.itemsNeedingPolicy > 0 && settings?.['destinations'] === undefined
       ? [
           `  warning: ${describeNeededPolicies(file)}; unless the node's file has the policies, set them before clients connect`,
         ]
