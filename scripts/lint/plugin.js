@@ -190,6 +190,7 @@ const shippedEntries = [
   'platform/program',
   'raft-log/offline',
   'stomp-server/codec',
+  'stomp-server/relay',
 ].map((entry) => `@lockstep/${entry}`);
 
 /** Further entry points, which only tests and scripts may import. */

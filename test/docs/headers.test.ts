@@ -18,9 +18,8 @@ t.test('every header that a session reads by name is in the reference', async (t
   documented.add('lockstep-link').add('lockstep-exact-host');
   const folder = new URL('packages/stomp-server/src/session/', root);
   const read = new Set<string>();
-  // That file reads the MESSAGE frames of other brokers, not those of clients.
-  for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
-    (name) => name.endsWith('.ts') && name !== 'links/relayed-message.ts',
+  for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    name.endsWith('.ts'),
   )) {
     const source = readFileSync(new URL(file, folder), 'utf8');
     for (const [, name] of source.matchAll(/(?:frame|source)\.header\('([^']+)'\)/g)) read.add(name!);

@@ -159,6 +159,7 @@ const graphCases: readonly Case[] = [
   { file: 'packages/client/src/server.ts', code: named('@lockstep/stomp-server'), rule: imports },
   { file: 'packages/client/src/kernel.ts', code: named('@lockstep/kernel'), rule: imports },
   { file: 'packages/federation/src/codec.ts', code: named('@lockstep/stomp-server/codec'), rule: null },
+  { file: 'packages/federation/src/relay.ts', code: named('@lockstep/stomp-server/relay'), rule: null },
   { file: 'packages/federation/src/server.ts', code: named('@lockstep/stomp-server'), rule: imports },
   { file: 'packages/federation/src/connection.ts', code: named('@lockstep/client/connection'), rule: null },
   { file: 'packages/federation/src/client.ts', code: named('@lockstep/client'), rule: imports },

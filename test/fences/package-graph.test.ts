@@ -38,7 +38,7 @@ const graph: Readonly<Record<string, readonly string[]>> = {
 /** Additional entry points of packages. */
 const subpaths: Readonly<Record<string, readonly string[]>> = {
   client: ['./connection', './sockets', './testing'],
-  'stomp-server': ['./codec'],
+  'stomp-server': ['./codec', './relay'],
   core: ['./trials'],
   'raft-log': ['./offline', './trials'],
   api: ['./schemas'],

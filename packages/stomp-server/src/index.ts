@@ -23,14 +23,6 @@ export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/monitoring/advisory-message.ts';
 export { isSubscribableName } from './session/names/destination.ts';
 export { messageHeaders } from './session/deliveries/message-frame.ts';
-export {
-  isLockstepTemporary,
-  readRelayedMessage,
-  replyToOf,
-  sendRelayedMessage,
-} from './session/links/relayed-message.ts';
-export { fetchedDuplicateKey } from './session/send/duplicate-id.ts';
-export type { RelayedMessage, RelayOptions } from './session/links/relayed-message.ts';
 export { storedTimeToLiveOf } from './session/send/attributes.ts';
 export { schedulesDeletedBy } from './session/schedules/schedule-command.ts';
 export { isSentToDeclaredQueue } from './codec/envelope.ts';

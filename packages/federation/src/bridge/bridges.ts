@@ -13,7 +13,6 @@ import { Bridge } from './bridge.ts';
 import { BridgeConnection } from './connections/bridge-connection.ts';
 import type { BridgeConnectionPorts, BridgeEvents } from './connections/bridge-connection.ts';
 import { LinkedExchanges } from './connections/linked-exchanges.ts';
-import type { RelayCodec } from './connections/relay-codec.ts';
 import { chooseDialect } from './dialects/choose-dialect.ts';
 import type { Dialect } from './dialects/dialect.ts';
 import { RabbitQueues } from './dialects/rabbit-queues.ts';
@@ -25,7 +24,6 @@ export interface BridgesPorts {
   readonly broker: string;
   readonly clock: Clock;
   readonly random: Random;
-  readonly codec: RelayCodec;
   /** The links' durable subscriptions at other products. */
   readonly keeper: Pick<SubscriptionKeeper<BridgeSettings>, 'recordedFor' | 'keepTopics' | 'obstacles'>;
   /** Returns what the link's bridge may read of this broker. `host`: the link's virtual host. */
@@ -98,14 +96,13 @@ export class Bridges {
 
   /** Starts the link's traffic. `first`: the connection with which the link has come up. It has logged in. */
   open(link: BridgeSettings, first: ClientConnection, dial: DialAddress, events: BridgeEvents): BridgeConnection {
-    const { clock, random, codec, keeper } = this.#ports;
+    const { clock, random, keeper } = this.#ports;
     const state = this.#stateOf(link);
     const dialect = chooseDialect(first, link.peer);
     const options = this.#bridgeOptions(link, dialect, state.memory);
     const ports: BridgeConnectionPorts = {
       clock,
       random,
-      codec,
       dialect,
       // All further connections go to the address of the first one. The other addresses of the URI may belong to
       // brokers with other queues and consumers.

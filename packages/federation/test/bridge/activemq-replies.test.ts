@@ -1,6 +1,5 @@
 import type { ForwardedMessage } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import { isLockstepTemporary } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import type { RemoteEvent } from '../../src/bridge/bridge-types.ts';
@@ -15,7 +14,6 @@ function createBench(): { replies: ActiveMqReplies; connections: Set<(event: Eve
   const replies = new ActiveMqReplies({
     peer: 'activemq:old',
     clock: { monotonicMs: () => 0 } as Clock,
-    codec: { isLockstepTemporary },
     receives: true,
     converts: true,
     connect: (report) => {

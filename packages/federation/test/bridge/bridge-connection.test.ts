@@ -1,12 +1,9 @@
-import { crc32 } from 'node:zlib';
-
 import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import { noAttributes } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import { FakeConnection, SimRandom } from '@lockstep/testkit';
-import * as stompServer from '@lockstep/stomp-server';
 import t from 'tap';
 
 import type { BridgeSettings } from '../../src/bridge/bridge-settings.ts';
@@ -78,7 +75,6 @@ class Bench {
       broker: 'paris',
       random: new SimRandom('marks'),
       clock,
-      codec: { ...stompServer, crc32 },
       keeper: { recordedFor: () => [], keepTopics() {}, obstacles: [] },
       storeOf: () => store,
       now: () => 7,

@@ -1,16 +1,7 @@
-import { crc32 } from 'node:zlib';
-
 import type { Broker } from '@lockstep/core';
 import { absentLinks, Bridges, deleteSubscription, MasterLinks, SubscriptionKeeper } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
 import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
-import {
-  fetchedDuplicateKey,
-  isLockstepTemporary,
-  readRelayedMessage,
-  replyToOf,
-  sendRelayedMessage,
-} from '@lockstep/stomp-server';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { nodeLimits } from '../limits/node-limits.ts';
@@ -60,7 +51,6 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     clock,
     // For the random *marks* in the ids of subscriptions, by which the frames of an ActiveMQ are told apart.
     random: options.random.fork('link marks'),
-    codec: { readRelayedMessage, sendRelayedMessage, replyToOf, isLockstepTemporary, fetchedDuplicateKey, crc32 },
     keeper,
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now,

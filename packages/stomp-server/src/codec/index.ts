@@ -32,7 +32,7 @@ export {
   joinKept,
   lastIndexOfText,
 } from './bytes.ts';
-export { versionOf, withVersion } from './envelope.ts';
+export { envelopeOfVersion, hasCountedBody, versionOf, withVersion } from './envelope.ts';
 export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';
 // The client imports only the codec.

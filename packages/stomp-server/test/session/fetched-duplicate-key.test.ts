@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { fetchedDuplicateKey } from '../../src/index.ts';
+import { fetchedDuplicateKey } from '../../src/relay.ts';
 
 function keyOf(changes: Readonly<Record<string, string>>, lines = 'a:1\nb:2\n', body = 'body'): string {
   const headers: Record<string, string> = { 'message-id': 'ID:mq:1:1:1:1', timestamp: '1000', ...changes };

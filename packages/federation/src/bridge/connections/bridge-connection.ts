@@ -80,7 +80,6 @@ export class BridgeConnection {
     const activeMqReplies = new ActiveMqReplies({
       ...ports.replyOptions,
       clock: ports.clock,
-      codec: ports.codec,
       // The bridge does not know these connections, so they need no number.
       connect: (report) => new RemoteConnection(0, this.#ports, report),
       report: (event) => this.#handleEvent(event),

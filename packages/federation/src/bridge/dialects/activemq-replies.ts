@@ -13,7 +13,7 @@ import {
 import type { Clock } from '@lockstep/kernel';
 
 import type { ConnectionAction, RemoteDelivery, RemoteEvent } from '../bridge-types.ts';
-import type { RelayCodec } from '../connections/relay-codec.ts';
+import { isLockstepTemporary } from './send-message.ts';
 
 type Event = RemoteEvent<ForwardedMessage>;
 
@@ -39,7 +39,6 @@ export interface ActiveMqRepliesPorts {
   /** The bridge's id as a broker. */
   readonly peer: string;
   readonly clock: Clock;
-  readonly codec: Pick<RelayCodec, 'isLockstepTemporary'>;
   /** Whether the link brings messages here. If not, it creates no addresses. */
   readonly receives: boolean;
   /** Whether ActiveMQ can send map and object messages as JSON. */
@@ -118,8 +117,8 @@ export class ActiveMqReplies {
    * when that has succeeded or failed. A JMS client refuses to reply to a destination of which it has not heard.
    */
   prepare(replyTo: string, onReady: () => void): boolean {
-    const { codec, peer, receives } = this.#ports;
-    const isOurs = codec.isLockstepTemporary(replyTo) || !['', peer].includes(homeBrokerOf(replyTo));
+    const { peer, receives } = this.#ports;
+    const isOurs = isLockstepTemporary(replyTo) || !['', peer].includes(homeBrokerOf(replyTo));
     if (!isOurs || !receives) return true;
     const known = this.#find(replyTo);
     if (known === undefined && this.#ports.clock.monotonicMs() < this.#pausedUntilMs) return true;

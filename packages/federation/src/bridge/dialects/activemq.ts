@@ -2,10 +2,16 @@ import { DestinationPattern, isComposite } from '@lockstep/core';
 import { isDeletedTemporaryError, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import { encodeUtf8, joinKept } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
+import { fetchedContentDigest, fetchedDuplicateKey } from '@lockstep/stomp-server/relay';
 
-import type { RelayCodec, RelayedContent } from '../connections/relay-codec.ts';
 import { ActiveMqParser } from './activemq-parser.ts';
 import type { Dialect, FetchedContent, Translator, TranslatorPorts } from './dialect.ts';
+import { commonHeaders } from './header-rules.ts';
+import type { RelayedContent } from './header-rules.ts';
+import { readMessage } from './read-message.ts';
+import type { Reading } from './read-message.ts';
+import { isLockstepTemporary, replyToOf, saveReplyTo, sendMessage } from './send-message.ts';
+import type { Sending } from './send-message.ts';
 
 /** The form of ActiveMQ's own message ids. Any other id is the sender's choice, and equal messages may share it. */
 const uniqueId = /^ID:.+(?::-?\d+){3}$/;
@@ -57,42 +63,48 @@ export const activeMq: Dialect = {
   createTranslator,
 };
 
-function createTranslator({ clock, random, codec, mayReach, activeMqReplies }: TranslatorPorts): Translator {
+function createTranslator({ clock, random, mayReach, activeMqReplies }: TranslatorPorts): Translator {
   const mark = `.${random.bytes(markBytes).toBase64({ alphabet: 'base64url' })}`;
-  const localReplyTo = (replyTo: string): string => activeMqReplies.localReplyTo(replyTo);
+  const reading: Reading = {
+    rules: commonHeaders,
+    localReplyTo: (replyTo) => activeMqReplies.localReplyTo(replyTo),
+    mayReach,
+  };
+  const sending: Sending = {
+    rules: commonHeaders,
+    replaceReplyTo(replyTo) {
+      // The temporary destination at ActiveMQ that stands for `replyTo`; null: there is none.
+      const address = activeMqReplies.addressOf(replyTo);
+      return address !== null || isLockstepTemporary(replyTo) ? saveReplyTo(replyTo, address) : null;
+    },
+  };
   return {
     mark,
     installParser: (client, requestFrame) => client.replaceParser(new ActiveMqParser(mark, requestFrame)),
     addressOf: (destination) => destination,
     prepareSend(message, onReady) {
-      const replyTo = codec.replyToOf(message);
+      const replyTo = replyToOf(message);
       return replyTo === null || !isTemporary(replyTo) || activeMqReplies.prepare(replyTo, onReady);
     },
     send(client, message, head) {
-      const replyTo = codec.replyToOf(message);
-      codec.sendRelayedMessage(client, message, {
-        rabbitReplyTo: null,
-        replyAddress: replyTo === null ? null : activeMqReplies.addressOf(replyTo),
-        ...head,
-        // A reply goes to its requester's temporary destination.
-        destination: activeMqReplies.remoteNameOf(head.destination) ?? head.destination,
-      });
+      // A reply goes to its requester's temporary destination.
+      const destination = activeMqReplies.remoteNameOf(head.destination) ?? head.destination;
+      sendMessage(client, message, { ...head, destination }, sending);
     },
-    read: (frame) =>
-      inspect(frame, codec.readRelayedMessage(frame, clock.wallMs(), null, mayReach, localReplyTo), codec),
+    read: (frame) => inspect(frame, readMessage(frame, reading, clock.wallMs())),
     learnFromError: () => 'unknown',
   };
 }
 
 /** Finds out whether the message may have lost its body, and makes the digests that complete its id. */
-function inspect(frame: Frame, content: RelayedContent, codec: RelayCodec): FetchedContent {
+function inspect(frame: Frame, content: RelayedContent): FetchedContent {
   // ActiveMQ gives only a bytes message a `content-length`.
   const lacksBody = frame.body.length === 0 && !frame.hasContentLength;
   const isBodyUnknown = lacksBody && mayBeStructured(frame);
   return {
     content: isBodyUnknown ? { ...content, headerBlock: joinKept([content.headerBlock, unknownBodyLine]) } : content,
-    contentDigest: `${frame.header('timestamp') ?? ''} ${codec.crc32(frame.body)}`,
-    digest: codec.fetchedDuplicateKey(frame, content.headerBlock),
+    contentDigest: fetchedContentDigest(frame),
+    digest: fetchedDuplicateKey(frame, content.headerBlock),
     lacksBody,
     isBodyUnknown,
     isCopy: frame.header('original-destination') !== undefined,

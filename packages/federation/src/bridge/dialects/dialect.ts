@@ -8,9 +8,10 @@ import type { Clock, Random } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import type { ConnectionFault, DurableSubscription, RemoteDelivery } from '../bridge-types.ts';
-import type { RelayCodec, RelayedContent, SendHead } from '../connections/relay-codec.ts';
 import type { ActiveMqReplies } from './activemq-replies.ts';
+import type { RelayedContent } from './header-rules.ts';
 import type { RabbitQueues } from './rabbit-queues.ts';
+import type { SendHead } from './send-message.ts';
 
 /** The facts about one product. A dialect has no state; that of a connection is in its `Translator`. */
 export interface Dialect {
@@ -96,7 +97,6 @@ export interface FetchedContent extends Pick<
 export interface TranslatorPorts {
   readonly clock: Clock;
   readonly random: Random;
-  readonly codec: RelayCodec;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
   /** Whether to believe that a fetched dead letter was first sent to this destination. */

@@ -1,4 +1,9 @@
 import type { Dialect, Translator, TranslatorPorts } from './dialect.ts';
+import { commonHeaders } from './header-rules.ts';
+import { readMessage } from './read-message.ts';
+import type { Reading } from './read-message.ts';
+import { isLockstepTemporary, saveReplyTo, sendMessage } from './send-message.ts';
+import type { Sending } from './send-message.ts';
 
 /**
  * Any STOMP broker other than ActiveMQ and RabbitMQ. Nothing is known about it, so the bridge relies only on the
@@ -29,19 +34,21 @@ export const plainStomp: Dialect = {
   createTranslator,
 };
 
-function createTranslator({ clock, codec, mayReach }: TranslatorPorts): Translator {
+/** No reply can reach a temporary destination of this broker from there. */
+const sending: Sending = {
+  rules: commonHeaders,
+  replaceReplyTo: (replyTo) => (isLockstepTemporary(replyTo) ? saveReplyTo(replyTo, null) : null),
+};
+
+function createTranslator({ clock, mayReach }: TranslatorPorts): Translator {
+  const reading: Reading = { rules: commonHeaders, localReplyTo: (replyTo) => replyTo, mayReach };
   return {
     mark: '',
     installParser() {},
     addressOf: (destination) => destination,
     prepareSend: () => true,
-    send(client, message, head) {
-      codec.sendRelayedMessage(client, message, { rabbitReplyTo: null, replyAddress: null, ...head });
-    },
-    read(frame) {
-      const content = codec.readRelayedMessage(frame, clock.wallMs(), null, mayReach, null);
-      return { content, contentDigest: '', digest: '' };
-    },
+    send: (client, message, head) => sendMessage(client, message, head, sending),
+    read: (frame) => ({ content: readMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
     learnFromError: () => 'unknown',
   };
 }

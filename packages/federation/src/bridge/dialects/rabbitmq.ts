@@ -2,7 +2,12 @@ import type { HeaderList } from '@lockstep/client/connection';
 import { toRabbitAddress } from '@lockstep/kernel';
 
 import type { Dialect, Translator, TranslatorPorts } from './dialect.ts';
+import { rabbitHeaders } from './rabbit-headers.ts';
 import { replyQueuesOf } from './rabbit-queues.ts';
+import { readMessage } from './read-message.ts';
+import type { Reading } from './read-message.ts';
+import { isLockstepTemporary, saveReplyTo, sendMessage } from './send-message.ts';
+import type { Sending } from './send-message.ts';
 
 /**
  * RabbitMQ's STOMP plugin. A queue there has several addresses, of which `RabbitQueues` finds one that works. Each
@@ -49,24 +54,31 @@ function durableHeaders(name: string): HeaderList {
   ];
 }
 
-function createTranslator({ clock, codec, listed, mayReach, rabbitQueues }: TranslatorPorts): Translator {
+function createTranslator({ clock, listed, mayReach, rabbitQueues }: TranslatorPorts): Translator {
   /** By destination. `rabbitQueues` may change an address at any time, and a connection keeps the first one. */
   const addresses = new Map<string, string>();
   const findAddress = (destination: string): string => rabbitQueues.addressOf(destination, clock.monotonicMs());
-  const remoteReplyTo = (replyTo: string): string | null => rabbitQueues.remoteReplyTo(replyTo);
-  const localReplyTo = (replyTo: string): string => rabbitQueues.localReplyTo(replyTo, listed);
+  const reading: Reading = {
+    rules: rabbitHeaders,
+    localReplyTo: (replyTo) => rabbitQueues.localReplyTo(replyTo, listed),
+    mayReach,
+  };
+  const sending: Sending = {
+    rules: rabbitHeaders,
+    replaceReplyTo(replyTo) {
+      // Null: RabbitMQ would refuse the value, or no reply could reach the destination from there.
+      const address = isLockstepTemporary(replyTo) ? null : rabbitQueues.remoteReplyTo(replyTo);
+      if (address === null) return saveReplyTo(replyTo, null);
+      return address === replyTo ? null : [['reply-to', address]];
+    },
+  };
   return {
     mark: '',
     installParser() {},
     addressOf: (destination) => addresses.getOrInsertComputed(destination, findAddress),
     prepareSend: () => true,
-    send(client, message, head) {
-      codec.sendRelayedMessage(client, message, { rabbitReplyTo: remoteReplyTo, replyAddress: null, ...head });
-    },
-    read(frame) {
-      const content = codec.readRelayedMessage(frame, clock.wallMs(), localReplyTo, mayReach, null);
-      return { content, contentDigest: '', digest: '' };
-    },
+    send: (client, message, head) => sendMessage(client, message, head, sending),
+    read: (frame) => ({ content: readMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
     learnFromError: (reason) => rabbitQueues.learnFromError(reason, clock.monotonicMs()),
   };
 }

@@ -120,6 +120,11 @@ export function fetchedDuplicateKey(frame: Pick<Frame, 'body' | 'header'>, heade
   return createHash('sha256').update(headers).update(frame.body).digest().toString('base64', 0, 18);
 }
 
+/** Returns a text that is equal for the copies of one message in several queues of an ActiveMQ. */
+export function fetchedContentDigest(frame: Pick<Frame, 'body' | 'header'>): string {
+  return `${frame.header('timestamp') ?? ''} ${crc32(frame.body)}`;
+}
+
 /** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */
 export function shownDuplicateId(message: Message, version: StompVersion): string {
   const key = message.attributes?.duplicateId ?? '';

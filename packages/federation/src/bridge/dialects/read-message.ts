@@ -1,0 +1,127 @@
+import { joinDeadLetterReason, noAttributes, withTimestamp } from '@lockstep/core';
+import type { MessageAttributes } from '@lockstep/core';
+import { hasBareName, isNamedDestination, resemblesDeadLetterQueue, routeHeader } from '@lockstep/kernel';
+import {
+  encodeUtf8,
+  envelopeOfVersion,
+  escapeText,
+  HeaderSearch,
+  joinKept,
+  markWithheld,
+  stripHeaders,
+} from '@lockstep/stomp-server/codec';
+import type { Frame } from '@lockstep/stomp-server/codec';
+import { FrameError, NOT_RELAYED, readSendAttributes, toSettlementError } from '@lockstep/stomp-server/relay';
+
+import {
+  removeAll,
+  replyAddressHeader,
+  replyToSearch,
+  savedOriginHeader,
+  savedReplyToHeader,
+  unixSecondsMax,
+} from './header-rules.ts';
+import type { HeaderRules, RelayedContent } from './header-rules.ts';
+
+const transformationSearch = new HeaderSearch('transformation');
+/** In a SEND to Lockstep, these headers set a lifetime. */
+const lifetimeHeaders = new Set(['ttl', 'expiration', 'x-message-ttl', 'expires']);
+/** The headers for delays and schedules. The other broker has already obeyed them. */
+const scheduleHeader = /^(?:AMQ_SCHEDULED_|_AMQ_SCHED_DELIVERY$|lockstep-(?:schedule|time-zone|unschedule)$)/;
+
+/** How a dialect reads its product's messages. */
+export interface Reading {
+  readonly rules: HeaderRules;
+  /** Translates a `reply-to` of the other broker to a destination here. */
+  readonly localReplyTo: (replyTo: string) => string;
+  /**
+   * Whether the link may bring messages to a destination. A sender at the other broker can claim any origin for a dead
+   * letter, and a retry would move the message to that origin.
+   */
+  readonly mayReach: (destination: string) => boolean;
+}
+
+/**
+ * Turns another product's MESSAGE into a message for the log, as if its original sender had sent it here. The result's
+ * bytes are views of the frame's. `nowMs`: the wall clock.
+ */
+export function readMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
+  const claimed = readDeadLetter(frame);
+  const isDisbelieved = claimed !== null && !reading.mayReach(claimed.originalDestination);
+  // The origin that a message claims in vain stays as an ordinary header.
+  const origin = isDisbelieved ? claimed.originalDestination : frame.header(savedOriginHeader);
+  return {
+    timestampMs: reading.rules.readTimestampMs(frame) || nowMs,
+    envelope: envelopeOfVersion(frame.version, frame.hasContentLength),
+    headerBlock: restoreHeaders(frame, reading, origin),
+    body: frame.body,
+    attributes: readAttributes(frame, reading.rules, nowMs),
+    deadLetter: isDisbelieved ? null : claimed,
+    redelivered: frame.header('redelivered') === 'true',
+  };
+}
+
+/** Returns the header lines of the original sender. `origin`: its `original-destination`, as an ordinary header. */
+function restoreHeaders(frame: Frame, { rules, localReplyTo }: Reading, origin: string | undefined): Uint8Array {
+  const { version } = frame;
+  let block = stripHeaders(frame, NOT_RELAYED);
+  // The mark `x-lockstep-route:withheld` is kept without a check. It only keeps the message from some subscribers, so a
+  // sender at the other broker gains nothing by forging it.
+  if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
+  // ActiveMQ copies the `transformation` of the link's SUBSCRIBE into the messages that it has not converted. That
+  // header is not the sender's, so it is removed.
+  if (frame.header('transformation') === 'jms-json') block = removeAll(transformationSearch, block, version);
+  const lines: Uint8Array[] = [];
+  const add = (name: string, value: string | undefined): void => {
+    if (value !== undefined) lines.push(encodeUtf8(`${name}:${escapeText(value, version, false)}\n`));
+  };
+  add('original-destination', origin);
+
+  const written = frame.header('reply-to');
+  const isSaved = written === undefined || written === frame.header(replyAddressHeader);
+  const replyTo = isSaved ? frame.header(savedReplyToHeader) : localReplyTo(written);
+  if (replyTo !== written) {
+    block = removeAll(replyToSearch, block, version);
+    add('reply-to', replyTo);
+  }
+  for (const { name, savedName } of rules.renamed) add(name, frame.header(savedName));
+  return lines.length === 0 ? block : joinKept([block, ...lines]);
+}
+
+/** Reads priority, group, expiry and the like, as a session does for a SEND. If a header is invalid, none counts. */
+function readAttributes(frame: Frame, rules: HeaderRules, nowMs: number): MessageAttributes | null {
+  const statesExpiry = rules.statesExpiry(frame);
+  const isIgnored = (name: string): boolean => scheduleHeader.test(name) || (statesExpiry && lifetimeHeaders.has(name));
+  const read = readSendAttributes({
+    command: frame.command,
+    body: frame.body,
+    headerBytes: (name) => frame.headerBytes(name),
+    header: (name) => (isIgnored(name) ? undefined : frame.header(name)),
+  });
+  const attributes = read instanceof FrameError ? null : read;
+  const expiresAtMs = rules.readExpiryMs(frame, nowMs);
+  // A value of up to `unixSecondsMax`, read as milliseconds, would lie before 1974, and no broker delivers a message
+  // that has expired. Such a value comes from an application's own JMS property named `expires`, such as the date
+  // `20271231`, and sets no expiry.
+  if (expiresAtMs > unixSecondsMax) return { ...(attributes ?? noAttributes), expiresAtMs };
+  // A lifetime from another header counts from now, without an upper limit.
+  return withTimestamp(attributes, nowMs, Infinity);
+}
+
+/**
+ * Returns why and where the message has become a dead letter; null: it is none. ActiveMQ gives `original-destination`
+ * also to the copies of a virtual topic's message, so a dead letter needs another sign as well.
+ */
+function readDeadLetter(frame: Frame): NonNullable<RelayedContent['deadLetter']> | null {
+  const originalDestination = frame.header('original-destination') ?? '';
+  if (!isNamedDestination(originalDestination) || !hasBareName(originalDestination)) return null;
+  // A dead letter from Lockstep states its reason.
+  const reason = frame.header('dead-letter-reason');
+  const { error } = toSettlementError(frame.header('dead-letter-error') ?? '');
+  if (reason !== undefined) return { reason: joinDeadLetterReason(reason, error), originalDestination };
+  // ActiveMQ adds one of these two headers to its own dead letters.
+  const cause = frame.header('dlqDeliveryFailureCause');
+  const isMarked = (cause ?? frame.header('originalExpiration')) !== undefined;
+  if (!isMarked && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
+  return { reason: cause?.includes('Message Expired') === true ? 'expired' : 'rejected', originalDestination };
+}
