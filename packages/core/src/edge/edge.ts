@@ -103,7 +103,7 @@ export class Edge {
     localCopies.wakeAll();
   }
 
-  /** The number of this node's subscriptions to a single queue and of its declarations. The master has an entry for each. */
+  /** The number of this node's declarations, and subscriptions to a single queue. The master has an entry for each. */
   get namedConsumers(): number {
     return this.#parts.consumers.namedCount + this.#parts.declarations.byKey.size;
   }

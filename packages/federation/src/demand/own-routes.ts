@@ -28,7 +28,7 @@ const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
 /**
  * What this broker announces about itself: a *route* for each destination that its clients want, and in each virtual
  * host a *general route*, or *presence*, which means "I can be reached, and that was all I want". Each route has a
- * *stamp*, which rises with each change, so that other brokers can tell which of two routes is newer.
+ * *stamp*, which rises when its demand begins or ends, so that other brokers can tell which of two routes is newer.
  *
  * Other brokers keep durable demand for a topic even while they have no route for it. They end it in two cases: they
  * get a *withdrawal*, or a general route that is newer than that demand. For example, the last durable subscription to

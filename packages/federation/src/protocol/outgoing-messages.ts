@@ -111,7 +111,7 @@ export class OutgoingMessages<M> {
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
   #confirmedCount = 0;
-  /** The last such message; null: there is none, or it has been returned to its queue. */
+  /** The last message that the remote broker could not read; null: there is none, or it is back in its queue. */
   #unreadable: UnreadableMessage | null = null;
 
   constructor(self: LinkedBroker, link: string, store: SendingStore, lanes: HeldLanes, windowBytesMin?: number) {

@@ -174,9 +174,9 @@ export class RemoteQueueDemand implements RemoteDemand {
     for (const [name, byReason] of this.#blocked) {
       const link = this.#parts.links.get(name);
       for (const [reason, queues] of byReason) {
-        const waitsInVain = link === undefined || this.#hasDemandEnded(reason);
-        if (!waitsInVain && isAvailable(link, reason, this.#parts.now())) this.#resumeSome(name, queues);
-        if (waitsInVain || queues.size === 0) byReason.delete(reason);
+        const isObsolete = link === undefined || this.#hasDemandEnded(reason);
+        if (!isObsolete && isAvailable(link, reason, this.#parts.now())) this.#resumeSome(name, queues);
+        if (isObsolete || queues.size === 0) byReason.delete(reason);
       }
       if (byReason.size === 0) this.#blocked.delete(name);
     }

@@ -3,6 +3,7 @@ import { assert } from '@lockstep/kernel';
 
 import type { LinkContext } from '../link-context.ts';
 import type { Link } from '../protocol/link.ts';
+import { anySize } from '../routing/message-router.ts';
 import { ForwardCursor } from './forward-cursor.ts';
 import type { OversizedForwards } from './oversized-forwards.ts';
 
@@ -94,29 +95,20 @@ export class LinkForwarder {
     this.#cursors.get(queue)?.noteChange(topicOrLane);
   }
 
-  reconsiderAll(): void {
-    for (const cursor of this.#cursors.values()) cursor.noteChange(null);
-  }
-
   /** A message is back in its queue, or is due for another attempt. */
   returnTo(queue: ForwardQueue, message: WaitingForward): void {
     this.#cursors.get(queue.name)?.returnTo(message, this.#findHeldSharedLane(queue, message));
   }
 
-  /** Forgets the cursors in all other queues. */
-  keepCursorsIn(queues: ReadonlyMap<string, ForwardQueue>): void {
-    for (const name of this.#cursors.keys()) if (!queues.has(name)) this.#cursors.delete(name);
-  }
-
-  /** The next `forward` begins with the first message of each queue. */
-  dropCursors(): void {
-    this.#cursors.clear();
+  /** The next `forward` begins with the queue's first message. */
+  dropCursor(queue: string): void {
+    this.#cursors.delete(queue);
   }
 
   /**
    * Binds messages of the queues to the link. Returns the log position of the first message that still waits, or
    * Infinity. Null: the log accepts nothing now. The cursors have then passed messages that are not bound, so the
-   * caller must call `dropCursors`.
+   * caller must drop them.
    *
    * `keepsLogOrder`: no message may go before an older one. Otherwise a backlog may be overtaken by messages for other
    * brokers, or by messages that other brokers have published.
@@ -185,7 +177,11 @@ export class LinkForwarder {
    * - `examinedPerTurnMax` steps are done, and another turn is due at once.
    */
   #choose(sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
-    const yieldsToQueues = this.#passWindow();
+    const hasFreeWindow = this.#hasFreeWindow;
+    const yieldsToQueues =
+      hasFreeWindow && this.#hasServedTopics && this.#context.remoteDemand.isAwaited(this.#link.name);
+    // A free window has been offered to the queues of clients, so topics may have the next one.
+    if (hasFreeWindow) this.#hasServedTopics = false;
     const bindings: TopicBinding[] = [];
     for (let left = examinedPerTurnMax; left > 0; left--) {
       const position = this.#nextPosition(sources, keepsLogOrder);
@@ -215,14 +211,6 @@ export class LinkForwarder {
 
   get #hasFreeWindow(): boolean {
     return this.#link.window.isOpen && this.#link.freeWindow(this.#nowMs) > 0;
-  }
-
-  /** Decides who gets the link's free window in this turn. True: the queues of clients get it. */
-  #passWindow(): boolean {
-    if (!this.#hasFreeWindow) return false;
-    const isTurnOfQueues = this.#hasServedTopics;
-    this.#hasServedTopics = false;
-    return isTurnOfQueues && this.#context.remoteDemand.isAwaited(this.#link.name);
   }
 
   /**
@@ -284,8 +272,8 @@ export class LinkForwarder {
     if (replaced.keepsBack(queue, message)) return 'skip';
     const chosen = router.linkTo(message, broker);
     if (chosen === undefined) {
-      const hasLinkIfEmpty = router.linkTo({ ...message, bytes: 0 }, broker) !== undefined;
-      if (hasLinkIfEmpty) return 'oversized';
+      const isOnlyTooLarge = router.linkTo({ ...message, bytes: anySize }, broker) !== undefined;
+      if (isOnlyTooLarge) return 'oversized';
       return this.#forwards.isExcluded(message, broker) ? 'excluded' : 'wait';
     }
     if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';

@@ -30,8 +30,13 @@ export class TopicForwarding {
   readonly #context: LinkContext;
   readonly #forwards: MasterForwards;
   readonly #forwarders = new Map<AnyLink, LinkForwarder>();
-  /** The forward queues that have messages in this turn, by name. The forwarders have no cursors in other queues. */
+  /** The forward queues that have messages in this turn, by name. */
   #queues: ReadonlyMap<string, ForwardQueue> = new Map();
+  /**
+   * The forwarders that may have a cursor in each of `#queues`. A hub has many links, but few of them read the same
+   * queue, and an event must visit only those.
+   */
+  readonly #readers = new Map<string, Set<LinkForwarder>>();
   /** The queues that each link may read in this turn, by the link's name. */
   readonly #queuesByLink = new Map<string, ForwardQueue[]>();
   /** The sending links and the version of `NetworkLinks`, as of the last turn in which a queue had messages. */
@@ -63,12 +68,14 @@ export class TopicForwarding {
 
   /** Makes the links return to the queue's messages of that topic that they have skipped; null: of all topics. */
   reconsider(queue: string, topic: string | null): void {
-    if (!this.#queues.has(queue)) return;
-    for (const forwarder of this.#forwarders.values()) forwarder.reconsider(queue, topic);
+    for (const forwarder of this.#readers.get(queue) ?? []) forwarder.reconsider(queue, topic);
   }
 
   handleLinkRemoved(link: AnyLink): void {
+    const forwarder = this.#forwarders.get(link);
+    if (forwarder === undefined) return;
     this.#forwarders.delete(link);
+    for (const readers of this.#readers.values()) readers.delete(forwarder);
   }
 
   beginTurn(): void {
@@ -99,12 +106,13 @@ export class TopicForwarding {
       () => new LinkForwarder(this.#context, link, this.oversized),
     );
     const queues = (this.#queuesByLink.get(link.name) ?? []).filter(({ host }) => host === link.filter.host);
+    for (const { name } of queues) this.#readers.getOrInsertComputed(name, () => new Set()).add(forwarder);
     const firstWaitingPosition = forwarder.forward(queues, keepsLogOrder, this.#nowMs);
     this.#dueMs = Math.min(this.#dueMs, forwarder.dueMs);
     if (firstWaitingPosition !== null) return firstWaitingPosition;
 
     // The log accepts nothing now. After a pause, all links begin again with the first messages.
-    for (const other of this.#forwarders.values()) other.dropCursors();
+    for (const queue of this.#readers.keys()) this.#dropCursors(queue);
     this.#dueMs = Math.min(this.#dueMs, this.#nowMs + retryMs);
     return 0;
   }
@@ -112,13 +120,18 @@ export class TopicForwarding {
   #setQueues(queues: readonly ForwardQueue[]): void {
     this.#queues = new Map(queues.map((queue) => [queue.name, queue]));
     const hasOtherRoutes = this.#takeNetworkChange();
-    for (const forwarder of this.#forwarders.values()) {
-      forwarder.keepCursorsIn(this.#queues);
-      if (hasOtherRoutes) forwarder.reconsiderAll();
+    for (const queue of this.#readers.keys()) {
+      if (!this.#queues.has(queue)) this.#dropCursors(queue);
+      else if (hasOtherRoutes) this.reconsider(queue, null);
     }
     this.#queuesByLink.clear();
     for (const queue of queues.filter(({ isPaused }) => !isPaused))
       for (const link of this.#linksTo(queue)) this.#queuesByLink.getOrInsertComputed(link, () => []).push(queue);
+  }
+
+  #dropCursors(queue: string): void {
+    for (const forwarder of this.#readers.get(queue)!) forwarder.dropCursor(queue);
+    this.#readers.delete(queue);
   }
 
   /** Whether other links are sending than at the last call, or a link anywhere in the network has changed. */
@@ -148,6 +161,6 @@ export class TopicForwarding {
     if (message?.position !== position) return;
     const queue = this.#queues.get(name)!;
     if (isOversized) this.oversized.add(queue, message, this.#nowMs);
-    else for (const forwarder of this.#forwarders.values()) forwarder.returnTo(queue, message);
+    else for (const forwarder of this.#readers.get(name) ?? []) forwarder.returnTo(queue, message);
   }
 }

@@ -49,8 +49,7 @@ function packedSelectorOf({ declaration, login }: ConsumerRequest): string | nul
 
 function packLogin(login: string | null): string {
   if (login === null) return noLoginSelector;
-  // `encodeURIComponent` throws for half a surrogate pair.
-  return `login = '${encodeURIComponent(login.toWellFormed()).replaceAll("'", '%27')}'`;
+  return `login = '${encodeURIComponent(login).replaceAll("'", '%27')}'`;
 }
 
 /** A selector that `packLogin` does not write stands for a login of its own, which equals no user's. */

@@ -107,6 +107,14 @@ function read(hex: string): unknown {
   return readNodeMessage(new NetworkReader(Uint8Array.from(Buffer.from(hex, 'hex'))));
 }
 
+t.test('the master sees the same login from its own node and over a channel', async (t) => {
+  const edge = attachedEdge();
+  edge.handle({ ...claim, login: 'a\ud800' }, []);
+  const [message] = edge.takeMessages();
+  t.match(message, { login: 'a\ufffd' });
+  t.same(read(hexOf(message!)), message);
+});
+
 t.test('each kind of declaration has the bytes of version 0.11.0', async (t) => {
   for (const [name, [request, ...frames]] of Object.entries(recorded)) {
     const edge = attachedEdge();

@@ -37,8 +37,8 @@ export interface SessionDeclaration {
 
 /**
  * The declarations of this node's sessions that belong to no subscription: streams, expiries, owners of durable
- * subscriptions, temporary names and client-ids. A client-id stays here until its session ends, and the others until
- * the master has answered.
+ * subscriptions, temporary names and client-ids. A client-id ends with its session, and the others end when the
+ * master has answered.
  *
  * The protocol has no message of its own for them. The master sees each as a consumer of a queue without messages, so
  * they share their keys with `QueueSubscriptions`, and an attachment lists them among the consumers.
@@ -62,7 +62,9 @@ export class SessionDeclarations {
   }
 
   claimClientId(session: EdgeSession, request: Extract<Request, { type: 'claim' }>): void {
-    const { token, clientId, login = null, isGuest, host = defaultHost } = request;
+    const { token, clientId, isGuest, host = defaultHost } = request;
+    // A frame cannot carry half a surrogate pair, and the master must see the same login from every node.
+    const login = request.login?.toWellFormed() ?? null;
     const destination = inHost(host, clientDestination(clientId, isGuest));
     this.#clientIds.set(session, this.#add(session, { kind: 'client-id', destination, login }, token));
   }
@@ -137,7 +139,7 @@ export class SessionDeclarations {
 }
 
 function toConsumerRequest({ key, wanted }: SessionDeclaration): ConsumerRequest {
-  // The master takes a consumer without a prefetch window for one that is leaving.
+  // The master would treat a consumer without a prefetch window as leaving.
   const consumer = { consumer: key, prefetchMessages: 1, prefetchBytes: 1, window: 0, attributes: null };
   return wanted.kind === 'client-id'
     ? { ...consumer, destination: wanted.destination, declaration: null, login: wanted.login }

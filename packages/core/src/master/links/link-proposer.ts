@@ -98,7 +98,7 @@ export class LinkProposer {
     return series === undefined ? 0 : this.#proposalsFor(series).messageCount;
   }
 
-  /** Returns `isProposed`. */
+  /** Notes the position of an entry that changes the link's series, if it `isProposed`. Passes that value on. */
   #noteSeriesChange(link: string, isProposed: boolean): boolean {
     // `position` is that of the last proposal.
     if (isProposed) this.#lastChanges.set(link, this.#ports.proposer.position);

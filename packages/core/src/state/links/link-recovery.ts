@@ -157,7 +157,7 @@ export class LinkRecovery {
 
   /**
    * Sets the identity, and finishes the recovery if the entry shows that later ones do not depend on the lost ones. An
-   * entry with a note, or with another id, does not: its master only needed a new identity.
+   * entry with a note does not, nor one that replaces the broker's id: its master only needed a new identity.
    */
   #setIdentity({ after, self }: Extract<LinkEntry, { type: 'setIncarnation' }>, note: SeriesNote | null): void {
     const { links } = this.#state;

@@ -80,7 +80,8 @@ interface Address {
  * ActiveMQ, which creates it. After the receipt, the request goes with that queue as its `reply-to` (`addressOf`). A
  * message in that queue is reported as a `reply` for /remote-temp-queue/1.a.
  *
- * Invariant: each `onReady` of `prepare` is called once: when its address exists, or has failed.
+ * Invariant: if `prepare` returns false, its `onReady` is called once the address exists or has failed, unless the link
+ * ends before.
  */
 export class ActiveMqReplies {
   readonly #ports: ActiveMqRepliesPorts;

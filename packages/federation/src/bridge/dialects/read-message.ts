@@ -47,16 +47,16 @@ export interface Reading {
  */
 export function readMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
   const claimed = readDeadLetter(frame);
-  const isDisbelieved = claimed !== null && !reading.mayReach(claimed.originalDestination);
-  // The origin that a message claims in vain stays as an ordinary header.
-  const origin = isDisbelieved ? claimed.originalDestination : frame.header(savedOriginHeader);
+  const isRejected = claimed !== null && !reading.mayReach(claimed.originalDestination);
+  // An origin that the link rejects stays as an ordinary header.
+  const origin = isRejected ? claimed.originalDestination : frame.header(savedOriginHeader);
   return {
     timestampMs: reading.rules.readTimestampMs(frame) || nowMs,
     envelope: envelopeOfVersion(frame.version, frame.hasContentLength),
     headerBlock: restoreHeaders(frame, reading, origin),
     body: frame.body,
     attributes: readAttributes(frame, reading.rules, nowMs),
-    deadLetter: isDisbelieved ? null : claimed,
+    deadLetter: isRejected ? null : claimed,
     redelivered: frame.header('redelivered') === 'true',
   };
 }

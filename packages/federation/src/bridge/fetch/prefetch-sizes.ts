@@ -8,12 +8,10 @@ import { heldBytesMax } from './subscription-connections.ts';
  * without waiting for room.
  */
 const growth = { factor: 10, rounds: 100 };
-/**
- * Without a delivery limit, the prefetch grows no further than this for messages that are left at the remote broker.
- */
+/** Without a delivery limit, the most places of a prefetch for messages that are left at the remote broker. */
 const leftPrefetchMax = 30_000;
 
-/** How a subscription has fared with its prefetch. */
+/** A subscription's prefetch, and its use. */
 export interface PrefetchUse {
   readonly destination: string;
   readonly prefetch: number;

@@ -64,7 +64,7 @@ export class SubscriptionConnections<M> {
     if (this.isRetired(connection)) this.#forget(connection);
   }
 
-  /** If so, the caller ends all its subscriptions, and then closes it. */
+  /** The caller ends all subscriptions of a retired connection, and then closes it. */
   isRetired(connection: number): boolean {
     return (this.#returnedBytes.get(connection) ?? 0) > returnedBytesMax;
   }

@@ -82,7 +82,7 @@ interface LinkConsumer {
   /** When a broker behind the link became unreachable; null: the consumer waits for no broker. */
   unreachableSinceMs: number | null;
   /** `linkPatienceMs` has passed since `unreachableSinceMs`. */
-  hasWaitedInVain: boolean;
+  hasWaitExpired: boolean;
   /** The link has declined a message, and a timer will soon offer all of the queue's messages to the link again. */
   isRetrying: boolean;
   /**
@@ -145,7 +145,7 @@ export class LinkConsumers implements ConsumerNode {
     for (const [link, known] of this.#byQueue.get(queue) ?? []) {
       const remote = added.get(link);
       added.delete(link);
-      if (this.#mustOutlastDemand(known, remote)) this.#waitForBroker(known);
+      if (this.#mustWaitForBroker(known, remote)) this.#waitForBroker(known);
       else if (remote === undefined) this.#remove(known);
       else this.#update(known, remote);
     }
@@ -246,7 +246,7 @@ export class LinkConsumers implements ConsumerNode {
       remote,
       chosen: null,
       unreachableSinceMs: null,
-      hasWaitedInVain: false,
+      hasWaitExpired: false,
       isRetrying: false,
       passedOver: null,
     };
@@ -268,7 +268,7 @@ export class LinkConsumers implements ConsumerNode {
       consumer.dispatch.picker.offerGroupsAgain(consumer);
     known.remote = remote;
     known.unreachableSinceMs = null;
-    known.hasWaitedInVain = false;
+    known.hasWaitExpired = false;
     if (isSame) consumer.dispatch.line.start(consumer);
     else consumer.dispatch.line.update(consumer, attributesOf(remote));
   }
@@ -289,12 +289,12 @@ export class LinkConsumers implements ConsumerNode {
    *
    * `next` is the new demand; undefined: there is none.
    */
-  #mustOutlastDemand({ consumer, remote, hasWaitedInVain }: LinkConsumer, next: RemoteConsumer | undefined): boolean {
+  #mustWaitForBroker({ consumer, remote, hasWaitExpired }: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     // `hasGroups` is true once any message of the queue has had a group, even if this link owns none.
     const losesOwnership = remote.exclusive
       ? next?.exclusive !== true
       : next === undefined && consumer.dispatch.picker.hasGroups;
-    if (!losesOwnership || hasWaitedInVain) return false;
+    if (!losesOwnership || hasWaitExpired) return false;
     const host = hostOf(consumer.dispatch.queue.name);
     return remote.brokers.some((broker) => !this.#remoteDemand.isReachable(broker, host));
   }
@@ -306,9 +306,9 @@ export class LinkConsumers implements ConsumerNode {
     const sinceMs = this.#ports.dispatcher.now();
     known.unreachableSinceMs = sinceMs;
     this.#ports.timers.after(linkPatienceMs, () => {
-      const isSameWait = known.unreachableSinceMs === sinceMs && !known.hasWaitedInVain;
+      const isSameWait = known.unreachableSinceMs === sinceMs && !known.hasWaitExpired;
       if (!isSameWait || consumer.isGone) return;
-      known.hasWaitedInVain = true;
+      known.hasWaitExpired = true;
       this.updateDemand(consumer.dispatch.queue.name);
     });
   }
