@@ -227,3 +227,15 @@ t.test("a JMS stream of ActiveMQ's queue is not passed off as whole", async (t) 
     await local.alarm(queue, /content of stream messages.*\(1 message\)/);
   }
 });
+
+t.test("a map's property `destination` does not choose the queue in which the link looks for its body", async (t) => {
+  const local = await LinkedLockstep.start(t, remote, { duplex: true });
+  const there = await (await JmsClient.connect(startJava(t, '6'), `tcp://127.0.0.1:${openWirePort}`)).session();
+  // After an object that ActiveMQ cannot convert, the link browses for the body of each map.
+  await sendKinds(await client(t, remote), '/queue/trips', ['object']);
+  const map = await there.jms.createMapMessage();
+  await map.setObject('colour', 'red');
+  await map.setStringProperty('destination', '/queue/paris');
+  for (const content of [map, 'last']) await there.send('trips', content);
+  t.same(await kindsUntilLast(await Collector.of(await local.client(), '/queue/trips')), ['map', 'last']);
+});

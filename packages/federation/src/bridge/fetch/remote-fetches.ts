@@ -250,13 +250,23 @@ export class RemoteFetches<M extends BridgedMessage> {
     // If it is not the browser's either, the bridge has ended the subscription, and the remote broker takes the message
     // back.
     if (subscription === undefined) return this.#browser.handleAnswer(id, delivery, out);
-    const { converts, destination } = subscription;
-    const isBrowsed = !converts && this.#planner.hasStoppedConverting(destination);
-    // A message that names a false destination cannot be found.
-    const mayWait =
-      isBrowsed &&
-      (!hasWildcard(destination) || this.#options.dialect.mayComeFrom(destination, delivery.message.destination));
-    if (!mayWait || !this.#browser.hold(delivery)) this.#receive(delivery, false, nowMs, out);
+    const { converts, destination: subscribed } = subscription;
+    const isBrowsed = !converts && this.#planner.hasStoppedConverting(subscribed);
+    // A message with a false destination cannot be found, and its sender must not choose where the browser looks.
+    const queue = isBrowsed ? this.#findDestination(subscribed, delivery) : null;
+    const waits =
+      queue !== null && this.#browser.hold({ ...delivery, message: { ...delivery.message, destination: queue } });
+    if (!waits) this.#receive(delivery, false, nowMs, out);
+  }
+
+  /**
+   * Returns the destination from which a subscription's message has come; null: its `destination` header can't be true.
+   * That header counts only for a pattern. RabbitMQ writes the publisher's exchange and routing key there, and ActiveMQ
+   * lets a sender's property replace it.
+   */
+  #findDestination(subscribed: string, { message: { destination } }: RemoteDelivery<M>): string | null {
+    if (!hasWildcard(subscribed) || destination === subscribed) return subscribed;
+    return this.#options.dialect.mayComeFrom(subscribed, destination) ? destination : null;
   }
 
   /**
@@ -273,12 +283,10 @@ export class RemoteFetches<M extends BridgedMessage> {
   #receive(received: RemoteDelivery<M>, isUnconvertible: boolean, nowMs: number, out: BridgeAction<M>[]): void {
     const subscriptions = this.#subscriptionsOf(received.subscription);
     const { destination: subscribed, durableName } = subscriptions.findOpen(received.subscription)!;
-    const { broker, peer, memory, dialect } = this.#options;
+    const { broker, peer, memory } = this.#options;
     const { path } = received.message;
-    // RabbitMQ's `destination` names the exchange and routing key of the publisher, not the queue.
-    const destination = hasWildcard(subscribed) ? received.message.destination : subscribed;
-    if (destination !== subscribed && !dialect.mayComeFrom(subscribed, destination))
-      return subscriptions.skipUnknown(received, nowMs, out);
+    const destination = this.#findDestination(subscribed, received);
+    if (destination === null) return subscriptions.skipUnknown(received, nowMs, out);
     const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
     if (subscriptions.defers(delivery)) return;
     const isTopic = isTopicDemand(destination);
