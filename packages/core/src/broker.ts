@@ -305,7 +305,8 @@ export function describeStoredQueues(
 /** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */
 function policyOf(destination: string, options: BrokerOptions, replica: Replica): DestinationPolicy {
   const { messages, links } = replica.state;
-  if (isForwardQueue(destination)) return forwardPolicyOf(links.hasQueues ? options.policyOf(destination) : undefined);
+  if (isForwardQueue(destination))
+    return forwardPolicyOf(links.hasForwardQueues ? options.policyOf(destination) : undefined);
   // A queue that its policy makes a stream counts as one from its first message on, although the master logs the
   // declaration only after that message.
   const isDeclared = messages.streams.isDeclared(destination) || isStreamByPolicy(options, destination);

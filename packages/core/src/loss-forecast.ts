@@ -88,7 +88,7 @@ export function* forecastLosses(
   const searchCost = before.rules.length + after.rules.length;
   const { queues, links } = broker.replica.state;
   const bound = links.describeBound();
-  const routes = filters.size > 0 && links.hasQueues ? links.networkLinks.withFilters(filters) : null;
+  const routes = filters.size > 0 && links.hasForwardQueues ? links.networkLinks.withFilters(filters) : null;
   let losses: QueueLoss[] = [];
   const add = (queue: string, present: number, found: readonly KeyLoss[]): void => {
     for (const loss of found.filter((one) => sizeOf(one) > 0)) {

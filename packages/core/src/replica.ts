@@ -415,9 +415,9 @@ export class Replica {
     return this.#state.links.hasLinked;
   }
 
-  /** See `ReplicatedLinkState.hasQueues`. */
+  /** See `ReplicatedLinkState.hasForwardQueues`. */
   get hasForwardQueues(): boolean {
-    return this.#state.links.hasQueues;
+    return this.#state.links.hasForwardQueues;
   }
 
   /**

@@ -141,7 +141,6 @@ export class MasterLinks {
   /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
   processTurn(): void {
     const { local, links, outboxes, interests, proposals, creditWatch } = this.#context;
-    this.#exchange.isFlushDue = false;
 
     // What the log did not accept in earlier turns goes before all new proposals.
     proposals.retry();
@@ -149,7 +148,7 @@ export class MasterLinks {
     if (!interests.hasCopiedAll) interests.copySome();
 
     // The links learn what local clients want and can take, so that their ticks announce it and grant credit.
-    this.#exchange.updateLocalDemand();
+    this.#exchange.beginTurn();
     for (const queue of local.capacity.takeChangedCapacity()) creditWatch.markCapacity(queue);
     for (const name of [...links.keys()]) this.#runner.step(name, { type: 'tick' });
 
@@ -287,31 +286,42 @@ export class MasterLinks {
   // What operators command.
 
   /**
-   * Ends the interests and deletes the messages that `awayBacklogs` counts for the broker in that virtual host. If it
-   * returns, its interests begin anew. Returns false if the log accepts no such proposals now.
-   *
-   * The broker is in one of three situations:
-   *
-   * - It is *away*: no link leads to it. Its interests end, and its whole forward queue is deleted.
-   * - It is *replaced*: it has returned without its data, and `forwards.kept` notes that its queue keeps messages for
-   *   its former subscribers. These messages are deleted, and the interests that it does not announce now end.
-   * - It is reached, and nothing is kept. Nothing changes.
+   * Deletes the messages that `awayBacklogs` counts for the broker in that virtual host, and ends the interests for
+   * which they were kept. Returns false if the log accepts no such proposals now.
    */
   discardBacklog(broker: string, host: string): boolean {
-    const { local, links, demand, interests, replaced, proposals } = this.#context;
+    const { local, demand, proposals } = this.#context;
     // Changes of interests take effect in the order of their proposals, so none may be waiting. `mayRemove` is false
     // until the log has the entry `beginForwardQueues`, before which no message can be deleted from a forward queue.
     if (!proposals.isEmpty || !local.forwards.mayRemove) return false;
-    const queue = forwardQueueIn(host, broker);
-    const isAway = !demand.isReached(host, broker);
-    if (!isAway && !local.forwards.kept.has(queue)) return true;
-    // Rerouting comes first, because it does no harm if the log refuses the next entry.
+    return demand.isReached(host, broker) ? this.#discardKept(broker, host) : this.#discardAll(broker, host);
+  }
+
+  /**
+   * No link leads to the broker, so its whole forward queue goes. If the broker comes back, its interests begin anew.
+   */
+  #discardAll(broker: string, host: string): boolean {
+    const { local, links } = this.#context;
+    // Messages that are bound to a broken link first return to the queue. That does no harm if the next entry fails.
     const isOpen = (link: string): boolean => links.get(link)?.state === 'open';
-    if (isAway && !rerouteCopiesFor(local, broker, host, isOpen)) return false;
-    if (!interests.endAll(broker, host, (changes) => this.#proposeInterests(changes))) return false;
-    if (isAway) local.forwards.purge(queue);
-    else replaced.discard(queue);
+    if (!rerouteCopiesFor(local, broker, host, isOpen) || !this.#endInterests(broker, host)) return false;
+    local.forwards.purge(forwardQueueIn(host, broker));
     return true;
+  }
+
+  /** The broker is reached. If it has returned without its data, the messages for its former subscribers go. */
+  #discardKept(broker: string, host: string): boolean {
+    const { local, replaced } = this.#context;
+    const queue = forwardQueueIn(host, broker);
+    if (!local.forwards.kept.has(queue)) return true;
+    if (!this.#endInterests(broker, host)) return false;
+    replaced.discard(queue);
+    return true;
+  }
+
+  /** Ends the broker's interests, except those that it announces now. False: the log accepts nothing. */
+  #endInterests(broker: string, host: string): boolean {
+    return this.#context.interests.endAll(broker, host, (changes) => this.#proposeInterests(changes));
   }
 
   /**

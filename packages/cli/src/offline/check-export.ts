@@ -1,7 +1,7 @@
 /**
- * The first of the two passes in which `lockstep import` reads its file. This pass decides whether the import may begin,
- * and warns of the parts that it will leave out. It changes nothing, so a refusal here leaves the broker as it was. The
- * second pass sends the messages (`sendExport`).
+ * The first of the two passes in which `lockstep import` reads its file. This pass decides whether the import may
+ * begin, and warns of the parts that it will leave out. It changes nothing, so a refusal here leaves the broker as it
+ * was. The second pass sends the messages (`sendExport`).
  *
  * The file is an *export*, as `lockstep export` and `lockstep backup` write it, with one JSON value on each line:
  *

@@ -29,7 +29,7 @@ export interface CapturedState {
   /** Ordered by position. */
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
-  /** See `ReplicatedLinkState.hasQueues`. */
+  /** See `ReplicatedLinkState.hasForwardQueues`. */
   readonly hasForwardQueues: boolean;
   readonly settings: readonly SettingsRevision[];
   readonly removingHosts: readonly string[];
@@ -70,7 +70,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     hashedIds: state.duplicateIds.displaced.capture(),
     declarations,
     links,
-    hasForwardQueues: state.links.hasQueues,
+    hasForwardQueues: state.links.hasForwardQueues,
     settings: state.settings.revisions,
     removingHosts: state.settings.removingHosts,
     recoveries: state.recoveries,

@@ -56,7 +56,7 @@ const kind = {
   doubtful: 9,
   route: 10,
   /** This kind and the next are written from feature level 7 on. */
-  hasQueues: 115,
+  hasForwardQueues: 115,
   linkList: 116,
   founding: 135,
 } as const;
@@ -71,7 +71,7 @@ type Item =
   | { readonly kind: typeof kind.interest; readonly interest: RemoteInterest }
   | { readonly kind: typeof kind.ended; readonly topic: string }
   | { readonly kind: typeof kind.doubtful; readonly through: number }
-  | { readonly kind: typeof kind.hasQueues; readonly since: number }
+  | { readonly kind: typeof kind.hasForwardQueues; readonly since: number }
   | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
   | LinkNote
@@ -93,7 +93,7 @@ type Item =
 export function captureLinkState(state: ReplicatedState): readonly Item[] {
   const { links } = state;
   const notes = captureLinkNotes(links);
-  if (links.self.incarnation === 0 && !links.hasQueues && links.received.size + notes.length === 0) return [];
+  if (links.self.incarnation === 0 && !links.hasForwardQueues && links.received.size + notes.length === 0) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
   for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
@@ -104,7 +104,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   for (const interest of links.interests.all()) items.push({ kind: kind.interest, interest });
   for (const topic of links.endedTopics.keys()) items.push({ kind: kind.ended, topic });
   if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
-  if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
+  if (links.hasForwardQueues) items.push({ kind: kind.hasForwardQueues, since: links.forwardQueuesSince });
   for (const [, route] of sortByKey(links.networkLinks.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const note of notes) items.push(note);
@@ -161,7 +161,7 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.doubtful:
       out.number(item.through);
       break;
-    case kind.hasQueues:
+    case kind.hasForwardQueues:
       out.number(item.since);
       break;
     case kind.linkList:
@@ -290,8 +290,8 @@ export class LinkItemReader {
       case kind.doubtful:
         links.doubtfulThrough = input.number();
         break;
-      case kind.hasQueues:
-        links.queuesSince = input.number();
+      case kind.hasForwardQueues:
+        links.forwardQueuesSince = input.number();
         break;
       case kind.linkList:
         links.networkLinks.set(readLinkList(input));

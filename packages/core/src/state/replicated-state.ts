@@ -38,7 +38,7 @@ export class ReplicatedState {
   readonly accounts: QueueAccounts = new QueueAccounts({
     countQueues: () => this.messages.counts.queues,
     isKept: (queue) => this.#isKept(queue),
-    countsForwards: () => this.links.hasQueues,
+    countsForwards: () => this.links.hasForwardQueues,
     onFirstDestroyed: (queue, reason) => this.onFirstDestroyed?.(queue, reason),
   });
   readonly messages: MessageStore = new MessageStore(

@@ -40,7 +40,7 @@ export class ConvertedExpiry {
       for (let from = 0; ;) {
         const batch: LogPosition[] = [];
         for (let bytes = 0; batch.length < batchMax.messages && bytes < batchMax.bytes; from = list.position + 1) {
-          if (!list.findFrom(from) || list.position > links.queuesSince) break;
+          if (!list.findFrom(from) || list.position > links.forwardQueuesSince) break;
           batch.push(list.position);
           bytes += list.size;
         }

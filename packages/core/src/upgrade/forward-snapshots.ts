@@ -5,7 +5,7 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 
 /** Returns the messages that the snapshot of this state must list in that way. */
 export function captureListedForwards(state: ReplicatedState): readonly TopicCopy[] {
-  return state.links.hasQueues ? [] : listForwards(state);
+  return state.links.hasForwardQueues ? [] : listForwards(state);
 }
 
 /** Puts a listed message into its queues. They take over the caller's reference to its record. */

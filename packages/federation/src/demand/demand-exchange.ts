@@ -14,7 +14,7 @@ import type { DemandAnnouncement } from './demand-route.ts';
 /**
  * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
  *
- *   local clients    ->  `updateLocalDemand`  ->  `NetworkDemand`  ->  announcements to neighbours
+ *   local clients    ->  `beginTurn`      ->  `NetworkDemand`      ->  announcements to neighbours
  *   announcements    ->  `NetworkDemand`  ->  `applyRemoteDemand`  ->  topics: interests in the log
  *                                                                      queues: the dispatcher
  *
@@ -37,20 +37,11 @@ import type { DemandAnnouncement } from './demand-route.ts';
  * that message therefore finds its subscriber.
  */
 export class DemandExchange {
-  /**
-   * The dispatcher may have messages for links, so another turn is due at once. In each *turn* of the event loop, the
-   * dispatcher runs first (the *flush*). The caller then clears this flag, and calls `updateLocalDemand`,
-   * `applyRemoteDemand` and `useNewCredit`, in that order.
-   *
-   * `useNewCredit` sets the flag if the binder still has a `handleDemandChange` to process. So a change needs no flag
-   * of its own if it happens earlier in the turn, or on a received message, which a turn follows anyway. Setting the
-   * flag as well is harmless, and costs at most one turn.
-   */
-  isFlushDue = false;
   readonly #context: LinkContext;
   readonly #topics: TopicForwarding;
   readonly #outages: SourceOutages;
   readonly #gaps: GapReporter;
+  #isFlushDue = false;
 
   constructor(context: LinkContext, topics: TopicForwarding, outages: SourceOutages, gaps: GapReporter) {
     this.#context = context;
@@ -60,13 +51,25 @@ export class DemandExchange {
   }
 
   /**
+   * The dispatcher may have messages for links, so another *turn* of the event loop is due at once. In each turn, the
+   * dispatcher runs first (the *flush*). The caller then calls `beginTurn`, `applyRemoteDemand` and `useNewCredit`.
+   *
+   * `useNewCredit` sets the flag if the binder still has a `handleDemandChange` to process. So a change needs no flag
+   * of its own if it happens earlier in the turn, or on a received message, which a turn follows anyway. Setting the
+   * flag as well is harmless, and costs at most one turn.
+   */
+  get isFlushDue(): boolean {
+    return this.#isFlushDue;
+  }
+
+  /**
    * Sets all known local demand, before the first link announces any. The announcements lack their last part until
    * `#complete`. The demand includes the replies to this broker's temporary destinations (`wantReplies`).
    */
   start(): void {
     const { demand } = this.#context;
     demand.own.beginIncomplete();
-    this.updateLocalDemand();
+    this.#updateLocalDemand();
     demand.own.wantReplies(defaultHost);
   }
 
@@ -109,7 +112,7 @@ export class DemandExchange {
       return inHost(host, markable);
     });
     this.#context.local.binder.handleDemandChange(destinations);
-    this.isFlushDue = true;
+    this.#isFlushDue = true;
   }
 
   /** Names this broker's links in its general routes, so that other brokers know the ways around a filter. */
@@ -151,8 +154,14 @@ export class DemandExchange {
     if (completesDemand(announcement)) local.binder.handleLinkUp(link);
   }
 
+  /** Call it after the dispatcher's flush. */
+  beginTurn(): void {
+    this.#isFlushDue = false;
+    this.#updateLocalDemand();
+  }
+
   /** Takes over the changes in the demand of this broker's clients. */
-  updateLocalDemand(): void {
+  #updateLocalDemand(): void {
     const { local, demand, interests, creditWatch } = this.#context;
     for (const destination of local.demand.takeChanged()) {
       const before = demand.own.demandFor(destination);
@@ -195,7 +204,7 @@ export class DemandExchange {
     if (queues.size === 0) return;
     for (const queue of queues) creditWatch.markRemoteChange(queue, null);
     local.binder.handleDemandChange(queues);
-    this.isFlushDue = true;
+    this.#isFlushDue = true;
   }
 
   /**
@@ -213,6 +222,6 @@ export class DemandExchange {
     }
     const resumed = remoteDemand.takeResumed();
     const dispatcherHasWork = local.binder.handleNewCapacity(resumed);
-    if (dispatcherHasWork || resumed.length > 0 || creditWatch.isBehind) this.isFlushDue = true;
+    if (dispatcherHasWork || resumed.length > 0 || creditWatch.isBehind) this.#isFlushDue = true;
   }
 }

@@ -90,8 +90,8 @@ export interface DemandRoute {
   /** A name, a pattern, or the result of `presenceIn`. */
   readonly destination: string;
   /**
-   * null: the demand has ended, and the route is a *withdrawal*. Only topics have such routes, so that brokers that were
-   * unreachable learn about the end; a queue's route is removed instead.
+   * null: the demand has ended, and the route is a *withdrawal*. Only topics have such routes, so that brokers that
+   * were unreachable learn about the end; a queue's route is removed instead.
    */
   readonly want: BrokerDemand | null;
   /**

@@ -92,7 +92,7 @@ export class Link<M> implements LinkCapacity {
   #hasRerouted = false;
   /** The queues and patterns that `takeResumed` returns next. */
   readonly #resumedCreditKeys: string[] = [];
-  /** The lanes that `takeReleased` returns next. */
+  /** The lanes that `takeReleasedLanes` returns next. */
   readonly #releasedTopicLanes: Lane[] = [];
   #lastError: LinkDetails['lastError'] = null;
 
@@ -201,7 +201,7 @@ export class Link<M> implements LinkCapacity {
   }
 
   /** Returns the lanes of topics and replies that are no longer held since the last call. */
-  takeReleased(): readonly Lane[] {
+  takeReleasedLanes(): readonly Lane[] {
     return this.#releasedTopicLanes.length === 0 ? this.#releasedTopicLanes : this.#releasedTopicLanes.splice(0);
   }
 

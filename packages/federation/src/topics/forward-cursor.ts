@@ -148,8 +148,8 @@ export class ForwardCursor {
   }
 
   /**
-   * Keeps a `rotation` for as long as the queue, which has so many messages, has a backlog. Returns true if the rotation
-   * needs another turn to read the whole queue.
+   * Keeps a `rotation` for as long as the queue, which has so many messages, has a backlog. Returns true if the
+   * rotation needs another turn to read the whole queue.
    */
   endTurn(messages: number, nowMs: number): boolean {
     this.#behindSinceMs = this.#message === null ? null : (this.#behindSinceMs ?? nowMs);

@@ -87,10 +87,10 @@ export class TopicForwarding {
 
     // The receiver has refused these destinations for the broker `addressee`, and their pause has ended.
     for (const link of links.values())
-      for (const { destination, addressee } of link.takeReleased())
+      for (const { destination, addressee } of link.takeReleasedLanes())
         this.#forwarders.get(link)?.reconsider(forwardQueueIn(link.filter.host, addressee), destination);
     for (const { queue, position } of this.oversized.takeDue(this.#nowMs)) this.#handleReturn(queue, position, false);
-    for (const { queue, position, isOversized } of this.#forwards.takeLate())
+    for (const { queue, position, isOversized } of this.#forwards.takeReturned())
       this.#handleReturn(queue, position, isOversized);
   }
 

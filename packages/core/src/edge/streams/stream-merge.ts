@@ -68,7 +68,8 @@ export class StreamMerge {
 
   /**
    * Searches one stream, so that the caller can spread a long search over several turns. `queues`: all queues of the
-   * state, by name. `firstUnread` returns the reader's position, which the caller advances after it has taken a message.
+   * state, by name. `firstUnread` returns the reader's position, which the caller advances after it has taken a
+   * message.
    *
    * The result is one of:
    * - the stream that has the reader's next message, with its `list` at that message;

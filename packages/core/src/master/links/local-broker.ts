@@ -85,7 +85,12 @@ export class LocalBroker {
     this.now = now;
 
     // While it applies entries, the state notes here what the parts must react to.
-    const changes: LinkChanges = { late: [], failedBindings: [], refusedMessages: [], topics: new Set() };
+    const changes: LinkChanges = {
+      returnedForwards: [],
+      failedBindings: [],
+      refusedMessages: [],
+      changedDemand: new Set(),
+    };
     state.links.changes = changes;
     state.temporaryQueues.onDropped = (queue) => countIfUnreachable(context, queue);
 

@@ -59,7 +59,7 @@ export type LinkEntry =
   /** All messages that a turn binds to one link. `bindExclusive`: they go to their queue's exclusive consumer. */
   | { readonly type: 'bind' | 'bindExclusive'; readonly link: string; readonly messages: readonly QueueBinding[] }
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
-  /** See `ReplicatedLinkState.hasQueues`. */
+  /** See `ReplicatedLinkState.hasForwardQueues`. */
   | { readonly type: 'beginForwardQueues' }
   /** See `ReplicatedLinkState.keepsOwners`. */
   | { readonly type: 'keepOwners' }

@@ -103,7 +103,7 @@ function removeDeclaration(state: ReplicatedState, stored: Stored): void {
  */
 function noteChangedDemand({ links }: ReplicatedState, declaration: Declaration): void {
   const topics = isTopicSource(declaration) ? splitComposite(declaration.topic) : [];
-  for (const name of [...topics, declaration.queue]) links.changes?.topics.add(name);
+  for (const name of [...topics, declaration.queue]) links.changes?.changedDemand.add(name);
 }
 
 /** Applies a `streams` command, whose type has been read. */

@@ -41,7 +41,7 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
   // `way` has the topic, the origin of the numbers, and the brokers passed. Messages with equal ones share the object.
   const way = messages.forwardWays.share(copy);
   // Messages expire only after `beginForwardQueues`; 0: never.
-  const expiresAtMs = links.hasQueues ? copy.expiresAtMs : 0;
+  const expiresAtMs = links.hasForwardQueues ? copy.expiresAtMs : 0;
   for (const [broker, number] of copy.to) {
     const queue = messages.queue(forwardQueueName(topic, broker));
     if (queue.list.find(position)) {
@@ -55,11 +55,11 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
     messages.retainShared(position, size);
     messages.add(queue, defaultPriority, position, size, sharedFlag, traits);
     // If the message is older than the entry that is being applied, readers of the queue may have passed its place.
-    // `lateArrivals` lets an operation such as a purge leave a message that has returned after it began. `changes.late`
-    // tells the links, and exists only on the master.
+    // `lateArrivals` lets an operation such as a purge leave a message that has returned after it began.
+    // `changes.returnedForwards` tells the links, and exists only on the master.
     if (how !== 'new' && position < state.applied) messages.lateArrivals.add(queue, position);
     if (position < state.applied)
-      links.changes?.late.push({ queue: queue.name, position, isOversized: how === 'oversized' });
+      links.changes?.returnedForwards.push({ queue: queue.name, position, isOversized: how === 'oversized' });
   }
 }
 
@@ -128,8 +128,8 @@ export function listForwards(state: ReplicatedState): readonly TopicCopy[] {
  * accounts begin with the present messages. Has no effect the second time.
  */
 export function beginForwardQueues(state: ReplicatedState): void {
-  if (state.links.hasQueues) return;
-  state.links.queuesSince = state.applied;
+  if (state.links.hasForwardQueues) return;
+  state.links.forwardQueuesSince = state.applied;
   const present = countPresent(state);
   for (const queue of [...present.keys()].filter(isForwardQueue).sort())
     state.accounts.enter(queue, present.get(queue));

@@ -351,7 +351,8 @@ export class LinkCommands {
 
   /**
    * Like `#bind`, for forward queues. A message that can't be bound stays there, and the links must read it again:
-   * `late` tells them, because they have read past its position. The copy from `takeForward` brings its reference.
+   * `returnedForwards` tells them, because they have read past its position. The copy from `takeForward` brings its
+   * reference.
    */
   #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
     const series = this.#links.bound.get(link)?.series;
@@ -366,7 +367,7 @@ export class LinkCommands {
       changes?.failedBindings.push({ link, creditKey: null });
       for (const queue of to.flatMap((broker) => findForward(this.#state, broker, position) ?? [])) {
         queue.listener?.onUnchanged();
-        changes?.late.push({ queue: queue.name, position, isOversized: false });
+        changes?.returnedForwards.push({ queue: queue.name, position, isOversized: false });
       }
     }
   }

@@ -66,7 +66,7 @@ export interface LinkChanges {
    * Messages that are back in a forward queue, at a position that a link may have read past. `isOversized`: the next
    * broker has refused the message for its size.
    */
-  readonly late: { readonly queue: string; readonly position: number; readonly isOversized: boolean }[];
+  readonly returnedForwards: { readonly queue: string; readonly position: number; readonly isOversized: boolean }[];
   /**
    * Messages that the master has proposed to bind, and that were not bound when the entry was applied, usually because
    * they had left their queue.
@@ -78,7 +78,7 @@ export interface LinkChanges {
    * Topics and queues for which this broker's demand, what it asks other brokers for, has changed because an entry has
    * declared or paused a queue.
    */
-  readonly topics: Set<string>;
+  readonly changedDemand: Set<string>;
 }
 
 /**
@@ -175,8 +175,8 @@ export class ReplicatedLinkState {
    * numbers, as after a restore; 0: none.
    */
   doubtfulThrough = 0;
-  /** The position of the entry from which `hasQueues` is true; 0: there is none. */
-  queuesSince = 0;
+  /** The position of the entry from which `hasForwardQueues` is true; 0: there is none. */
+  forwardQueuesSince = 0;
   /**
    * The topics whose last durable subscription was deleted, in the order of these deletions. A new master announces
    * these ends again, for brokers that were away.
@@ -344,8 +344,8 @@ export class ReplicatedLinkState {
    * Whether the *forward queues*, in which topic messages wait for other brokers, have expiry and accounts like other
    * queues. Data of older versions lacks the entry that begins this, and the master proposes it when its links open.
    */
-  get hasQueues(): boolean {
-    return this.queuesSince > 0;
+  get hasForwardQueues(): boolean {
+    return this.forwardQueuesSince > 0;
   }
 
   setInterest({ destination, broker, interest }: InterestChange): void {

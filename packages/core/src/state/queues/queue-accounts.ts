@@ -21,7 +21,7 @@ export interface QueueAccountsPorts {
   readonly countQueues: () => number;
   /** Whether the queue exists without messages: it has consumers or a binding, or it is paused. */
   readonly isKept: (queue: string) => boolean;
-  /** See `ReplicatedLinkState.hasQueues`. */
+  /** See `ReplicatedLinkState.hasForwardQueues`. */
   readonly countsForwards: () => boolean;
   /** The queue has destroyed its first message for that reason. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;

@@ -46,7 +46,7 @@ export function applyQueueCommand(
       const on = input.byte() === 1;
       const queue = state.messages.queue(names.read(input, input.end - input.at));
       queue.paused = on;
-      state.links.changes?.topics.add(queue.name);
+      state.links.changes?.changedDemand.add(queue.name);
       state.messages.changes.note(queue);
       if (!on) queue.listener?.onResumed();
       if (queue.isStream) state.messages.streams.watcher?.onGrown(queue.name);
@@ -59,7 +59,7 @@ export function applyQueueCommand(
       const queue = state.queues.get(name);
       if (queue === undefined) return true;
       queue.paused = false;
-      state.links.changes?.topics.add(name);
+      state.links.changes?.changedDemand.add(name);
       state.messages.changes.note(queue);
       queue.listener?.onResumed();
       state.messages.directory.drop(queue);

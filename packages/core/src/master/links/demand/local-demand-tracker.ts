@@ -84,7 +84,7 @@ export class LocalDemandTracker {
     }
     // The state lists the topics and the queues whose declarations have changed, and the queues that were paused or
     // resumed. A pattern's demand leaves out declared and paused queues, so the patterns must look at these names too.
-    const changedByLog = this.#context.state.links.changes?.topics;
+    const changedByLog = this.#context.state.links.changes?.changedDemand;
     for (const name of changedByLog ?? []) this.patterns.noteQueueChange(name);
     this.patterns.advance();
     if (this.#changed.size === 0 && (changedByLog === undefined || changedByLog.size === 0)) return [];

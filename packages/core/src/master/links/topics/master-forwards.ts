@@ -65,7 +65,7 @@ const purgedPerEntryMax = 4000;
 export class MasterForwards {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
-  /** What the applied entries report to the master's links. This class reads only `late`. */
+  /** What the applied entries report to the master's links. This class reads only `returnedForwards`. */
   readonly #changes: LinkChanges;
   /** Expires messages that older versions have queued. Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
@@ -114,7 +114,7 @@ export class MasterForwards {
    * messages from forward queues.
    */
   get #hasForwardQueues(): boolean {
-    return this.#context.state.links.hasQueues;
+    return this.#context.state.links.hasForwardQueues;
   }
 
   /** The position of the last applied entry. No queue has a message beyond it. */
@@ -161,8 +161,8 @@ export class MasterForwards {
    * Returns the messages that have come back into a forward queue since the last call, for example after a refusal.
    * They keep their old positions, which a link may already have read past.
    */
-  takeLate(): LinkChanges['late'] {
-    return this.#changes.late.splice(0);
+  takeReturned(): LinkChanges['returnedForwards'] {
+    return this.#changes.returnedForwards.splice(0);
   }
 
   /**
