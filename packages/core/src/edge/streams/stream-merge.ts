@@ -74,7 +74,7 @@ export class StreamMerge {
    * The result is one of:
    * - the stream that has the reader's next message, with its `list` at that message;
    * - `again`: the search needs another step;
-   * - `refill`: an omitted stream may have the next message, so the caller must add all its streams before the next step;
+   * - `refill`: an omitted stream may have the next message, so the caller must first add all its streams again;
    * - null: the reader has no unread message.
    */
   step(queues: ReadonlyMap<string, Queue>, firstUnread: () => number): Queue | 'again' | 'refill' | null {
