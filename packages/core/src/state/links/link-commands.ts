@@ -54,13 +54,11 @@ type ReceivedHead = ReturnType<typeof readReceivedMessageHead>;
  * Invariants: a bound message holds one reference to its record in the log, until it is deleted or returns. An outdated
  * entry has no effect, because a new master may propose its predecessor's entries again.
  *
- * `retain` keeps a new record in the log. It is called once, however many queues get the message. A queue that is the
- * only holder of a record needs no reference. Any other record is *shared*, and counts its holders: `retainShared`
- * takes a reference, `releaseShared` gives one up, and the last `releaseShared` undoes `retain`.
+ * The log keeps a message's *record*, its bytes, while anything holds the message. `retain` begins that for a new
+ * record. A record with several holders, or with a link as holder, counts them with `retainShared` and `releaseShared`.
  *
- * A queue's *account* counts the messages that enter and leave it, and still has a bound message. `links.changes`
- * exists only on the master, and tells its links what an entry has done. An *incarnation* is a number that rises when a
- * broker loses data.
+ * A queue's *account* counts the messages that enter and leave the queue. A bound message leaves only when it is
+ * deleted. `links.changes` exists only on the master, and tells its links what an entry has done.
  *
  * A *refusal* is the receiver's reason for not storing a message: its `destination` has no room, the `message` itself
  * is unacceptable, or the destination is `gone` for good.
@@ -93,7 +91,8 @@ export class LinkCommands {
     const links = this.#links;
     switch (entry.type) {
       case 'setIncarnation':
-        // `after` is the incarnation that the entry replaces, so a repeated entry has no effect.
+        // The *incarnation* is a number that rises when a broker loses data. `after` is the one that the entry
+        // replaces, so a repeated entry has no effect.
         if (links.self.incarnation === entry.after) links.setIdentity(entry.self);
         break;
       case 'openSeries':
@@ -201,7 +200,7 @@ export class LinkCommands {
     const self = this.#links.self.broker || this.recovery.broker;
     const ownNumber = to.find(([broker]) => broker === self)?.[1];
     const isForThisBroker = ownNumber !== undefined;
-    // This decides which old numbers `noteSeen` remembers.
+    // `noteSeen` has limited memory, and keeps the latest numbers of each way by which messages arrive.
     const arrivedOver = `${receivedSeriesKey(series)} ${path.join()}`;
     const isNew = isForThisBroker && this.#links.noteSeen(destination, origin, ownNumber, arrivedOver);
     const endsHere = isForThisBroker && to.length === 1;
@@ -350,9 +349,8 @@ export class LinkCommands {
   }
 
   /**
-   * Like `#bind`, for forward queues. A message that can't be bound stays there, and the links must read it again:
-   * `returnedForwards` tells them, because they have read past its position. The copy from `takeForward` brings its
-   * reference.
+   * Like `#bind`, for forward queues. A message that can't be bound stays in its queue. The links have already read
+   * past its position, so `returnedForwards` makes them read it again.
    */
   #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
     const series = this.#links.bound.get(link)?.series;

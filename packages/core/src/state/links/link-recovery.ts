@@ -69,10 +69,12 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
  * ordinary queue, or `forward` if it comes from the *forward queues*, where topic messages wait for other brokers. An
  * *incarnation* is a number that rises when a broker loses data, and makes its links begin new series.
  *
- * A `SeriesNote` names its `series`. `last` is the last number before the entry, and no earlier entry has refused a
- * number above `lastRefused`. For each topic message, `topics` has its origin and its number for each broker, by which
- * that broker recognizes a repetition; 0: unknown. Each bound copy holds one reference to its *record*, the message's
- * bytes in the log (`retainShared`, `releaseShared`).
+ * A `SeriesNote` has these fields:
+ *
+ *   series       the series of the entry
+ *   last         the series' last number before the entry
+ *   lastRefused  no earlier entry has refused a higher number
+ *   topics       for each topic message, the numbers by which its receivers recognize a repetition; 0: unknown
  */
 export class LinkRecovery {
   /** The broker's id from its data directory. The state may lack the id, because the entry that sets it may be lost. */
@@ -80,7 +82,7 @@ export class LinkRecovery {
   readonly #state: ReplicatedState;
   readonly #applyIntact: (entry: LinkEntry) => void;
   #isActive = false;
-  /** An entry about links has followed the first loss. */
+  /** At least one entry about links has followed the first lost entry. */
   #hasLinkEntries = false;
   /**
    * The positions of the entries whose effect on the links is unknown: lost entries, and intact ones whose messages
@@ -90,6 +92,7 @@ export class LinkRecovery {
   readonly #doubtfulEntries = new Set<number>();
   /** By link: the log position at which its last ended series was opened. A late note must not restore that series. */
   readonly #lastEndedSeries = new Map<string, number>();
+  /** See `unforwarded`. */
   readonly #unforwarded = new Set<number>();
 
   /** `applyIntact` applies an entry as in an intact log. */
@@ -109,8 +112,8 @@ export class LinkRecovery {
   }
 
   /**
-   * Positions of topic messages that an entry binds to a link, although no forward queue has them in the repaired
-   * state.
+   * The positions of topic messages that were sent to other brokers, but are missing from the repaired forward queues.
+   * The repair reports them to the operator.
    */
   get unforwarded(): ReadonlySet<number> {
     return this.#unforwarded;
@@ -137,7 +140,7 @@ export class LinkRecovery {
     this.#isActive = true;
     this.#doubtfulEntries.add(position);
     // The lost entry may have been a topic message that used up a number for any broker. Later topic messages therefore
-    // get numbers above all ordinary ones, so that no receiver takes them for repetitions.
+    // get numbers above all ordinary ones, so that no receiver treats them as repetitions.
     this.#state.links.numberOffset = renumberedFrom;
   }
 
@@ -156,8 +159,9 @@ export class LinkRecovery {
   }
 
   /**
-   * Sets the identity, and finishes the recovery if the entry shows that later ones do not depend on the lost ones. An
-   * entry with a note does not, nor one that replaces the broker's id: its master only needed a new identity.
+   * Applies an entry that gives this broker a new id or incarnation. In the two cases below, later entries do not
+   * depend on the lost ones, so the recovery ends here. An entry with a note only renews the incarnation of running
+   * links, and ends nothing.
    */
   #setIdentity({ after, self }: Extract<LinkEntry, { type: 'setIncarnation' }>, note: SeriesNote | null): void {
     const { links } = this.#state;
@@ -201,8 +205,8 @@ export class LinkRecovery {
     // `isTopicBacklog` exempts the queues that keep a topic's messages for subscribers here.
     this.#markQueued(lastDoubtful, isTopicBacklog);
     // A receiver normally recognizes a repeated topic message by its number, but not if the receiver was restored too.
-    // So the topic messages up to `doubtfulThrough` leave as redelivered. That position can be stored only from
-    // *feature level* 6 on, a version of the formats that all nodes must support. That level gives streams an origin.
+    // So the topic messages up to `doubtfulThrough` leave as redelivered. Snapshots can store that field from version 6
+    // of the formats on. The same version has added the origin of streams, so that origin shows the version.
     const hasFeatureLevel6 = messages.streams.hasOrigin;
     if (hasFeatureLevel6) links.doubtfulThrough = Math.max(links.doubtfulThrough, lastDoubtful - 1);
     for (const link of links.bound.keys()) {
@@ -240,8 +244,9 @@ export class LinkRecovery {
   }
 
   /**
-   * Numbers the waiting topic messages that were published here anew, under the new incarnation. A receiver would drop
-   * them if the original has used their numbers. It may now get some twice, which `isRenumbered` marks.
+   * Gives new numbers to the waiting topic messages that were published here. This data may be a copy, and the original
+   * may have used the old numbers for other messages, so a receiver would drop them as repetitions. With the new
+   * numbers it may get a message twice, so they leave as redelivered.
    */
   #renumberOwnMessages(): void {
     const { links, messages } = this.#state;
@@ -331,7 +336,8 @@ export class LinkRecovery {
   }
 
   /**
-   * Uses up the link's numbers through that one. Placeholders borrow `record`, or else that of the last bound message.
+   * Fills the link's series with placeholders up to `number`. Each needs some record of the log: `record`, or else the
+   * record of the last bound message.
    */
   #skipThrough(link: string, number: number, record: SharedRecord | null): void {
     const { series } = this.#state.links.bound.get(link)!;
@@ -354,8 +360,8 @@ export class LinkRecovery {
       return null;
     }
     const targets = copy.to.map(([broker, number]): ForwardingTarget => [broker, numberOf(broker) || number]);
-    // The message goes back with the noted numbers. The queues take their own references, so that of `takeForward`
-    // ends.
+    // The message goes back with the noted numbers. The queues take their own references to its bytes in the log, so
+    // the reference from `takeForward` is released.
     addForward(this.#state, { ...copy, origin: noted?.origin || copy.origin, to: targets }, 'returned');
     this.#state.messages.releaseShared(copy.position, copy.size);
     return copy;
@@ -378,7 +384,7 @@ export class LinkRecovery {
     this.#applyIntact({ ...entry, refused: [...entry.refused, ...doubtful] });
   }
 
-  /** Every bound copy holds a record of the log, so a placeholder borrows that of another message. */
+  /** Each bound copy must keep a *record*, a message's bytes in the log. A placeholder borrows another message's. */
   #createPlaceholder({ position, size }: SharedRecord): BoundCopy {
     this.#state.messages.retainShared(position, size);
     const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, expiresAtMs: 0, to: [] };
@@ -408,7 +414,7 @@ export class LinkRecovery {
    */
   #markQueued(before: number, isExempt: (queue: string) => boolean): void {
     for (const [name, { list, isForward }] of this.#state.queues) {
-      // The offsets of a stream show its readers what they have had.
+      // A stream needs no mark, because its readers recognize a repetition by the offset.
       if (isExempt(name) || isForward || isScheduleQueue(name) || this.#state.messages.streams.isStream(name)) continue;
       for (let from = 0; list.findFrom(from) && list.position < before;) {
         from = list.position + 1;

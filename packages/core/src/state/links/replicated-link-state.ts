@@ -105,7 +105,7 @@ interface MessageInTransfer {
 
 const owningLinksMax = 16_384;
 
-/** The brokers whose gaps are remembered until they can be told. A further one displaces the oldest. */
+/** The most brokers that wait for a notice that they have missed topic messages. The oldest one is dropped first. */
 export const gapBrokersMax = 2000;
 
 /** Number of remembered topics whose last durable subscription was deleted. */
@@ -153,8 +153,8 @@ export class ReplicatedLinkState {
   /** By queue and group, the latest last. A new master reads them (`AwaitedLinks`). */
   owningLinks: Map<string, OwningLink> = new RecentMap(owningLinksMax);
   /**
-   * New notes in `owningLinks` are part of the replicated state, from the entry `keepOwners` on. Nodes can differ in
-   * the earlier notes, which no snapshot has. These are the oldest, so they never displace a kept one.
+   * True from the entry `keepOwners` on. Snapshots contain only the notes in `owningLinks` that are added afterwards,
+   * so nodes can differ in the earlier notes. Those are dropped first when the map is full, so nodes agree on the rest.
    */
   keepsOwners = false;
 
@@ -191,7 +191,7 @@ export class ReplicatedLinkState {
 
   /** Null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
-  /** Number of interests that were set since this process began. */
+  /** The interests that were set since this process began. Readers compare the count to notice a change. */
   interestSetCount = 0;
   /** Like `interestSetCount`, with the interests that have ended. */
   interestChangeCount = 0;
@@ -451,8 +451,8 @@ export class ReplicatedLinkState {
    */
   noteSeen(topic: string, origin: string, number: number, route: string): boolean {
     const key = this.separatesHosts ? idInHost(origin, hostOf(topic)) : origin;
-    // Each virtual host starts with a copy of the numbers that were received before the hosts were separated. No link
-    // can add to the original.
+    // Older versions have kept the numbers under the plain `origin`, for all virtual hosts together. Each host starts
+    // with a copy of these. An `origin` with `@` gets no copy, because it would name the numbers of another host.
     const seen = this.seen.get(key) ?? new ReceivedNumbers(isHostedId(origin) ? [] : this.seen.get(origin)?.ranges);
     this.seen.set(key, seen);
     // `seen` has limited memory, and keeps the numbers near the highest one of each route.
