@@ -17,7 +17,7 @@ import type { SeriesProgress, TransferRefusal } from '../../links/received-serie
 import { compareSeries, isRemovalSeries, receivedSeriesKey } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
-import { asRedelivered, isPlaceholder, LinkRecovery } from './link-recovery.ts';
+import { asRedelivered, isPlaceholderCopy, LinkRecovery } from './link-recovery.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
 import { addForward, beginForwardQueues, countCopyLeft, findForward, takeForward } from './forward-queues.ts';
 import {
@@ -409,7 +409,7 @@ export class LinkCommands {
       if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
       else if (!rerouted.has(item)) countCopyLeft(this.#state, item.forward!, 'forwarded');
       // Old versions deleted messages by binding them to a *removal series*, and a repair binds placeholders.
-      const wasSent = !isRemovalSeries(series.id) && !isPlaceholder(item);
+      const wasSent = !isRemovalSeries(series.id) && !isPlaceholderCopy(item);
       if (wasSent) this.#links.sentHistory.note(transfer, number, item.position);
       this.#state.messages.releaseShared(item.position, item.size);
     }

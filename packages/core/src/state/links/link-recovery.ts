@@ -42,7 +42,7 @@ const noFurtherLosses: LogLosses = { isEndLost: false, records: new Set() };
  * True for a placeholder that fills the number of a lost message in a series. It has the form of a topic copy for no
  * broker, and is never sent.
  */
-export function isPlaceholder({ forward }: BoundCopy): boolean {
+export function isPlaceholderCopy({ forward }: BoundCopy): boolean {
   return forward?.to.length === 0;
 }
 
@@ -59,8 +59,8 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
  *
  * Invariant: each message keeps the number with which it was sent, because the receiver confirms messages by number.
  * For example, a lost entry has bound message A as number 7, and the next entry binds B as 8. If B became 7, the
- * receiver's confirmation of A would delete B. So 7 is filled with a placeholder (`isPlaceholder`), and B keeps 8. A is
- * still in its queue, and `finish` marks it as redelivered.
+ * receiver's confirmation of A would delete B. So 7 is filled with a placeholder (`isPlaceholderCopy`), and B keeps 8.
+ * A is still in its queue, and `finish` marks it as redelivered.
  *
  * The repair calls `lose` for each lost entry, `apply` for each later entry about links, and `finish` at the end. Where
  * the outcome of a message is unknown, it is sent again rather than lost.
@@ -320,7 +320,7 @@ export class LinkRecovery {
    */
   #removePlaceholders(link: string, count: number): void {
     const { series } = this.#state.links.bound.get(link)!;
-    const placeholders = new Set([...series.items()].filter(isPlaceholder).slice(-count));
+    const placeholders = new Set([...series.items()].filter(isPlaceholderCopy).slice(-count));
     for (const { position, size } of placeholders) this.#state.messages.releaseShared(position, size);
     const copies = [...series.items()].filter((copy) => !placeholders.has(copy));
     this.#replaceSeries(link, series.last - count - copies.length, copies);
