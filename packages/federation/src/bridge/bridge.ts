@@ -10,19 +10,19 @@ import { RemoteFetches } from './fetch/remote-fetches.ts';
 import { RemoteSends } from './send/remote-sends.ts';
 import { SentMessages } from './send/sent-messages.ts';
 
-/**
- * Demand for all messages of a destination (`selectors`), in any number (`credit`). `durable` would mean that it
- * continues while no client is connected.
- */
-const anything = { credit: null, durable: false, selectors: null };
+/** The demand of a non-durable consumer that takes everything: `credit` null is no limit, `selectors` null no filter. */
+const unlimitedDemand = { credit: null, durable: false, selectors: null };
 
 /**
- * Acts as the remote end of a link for a broker that speaks only STOMP, such as ActiveMQ or RabbitMQ. Towards the link
- * it behaves like another Lockstep broker: it announces *demand*, grants and uses *credit*, and confirms the link's
- * numbered messages. Towards the remote broker it behaves like several clients. One instance serves while the link is
- * up.
+ * Acts as the remote end of a link for a broker that speaks only STOMP, such as ActiveMQ or RabbitMQ. The *link* is the
+ * part of this broker that exchanges messages with one other broker. Towards the link, the bridge behaves like another
+ * Lockstep broker. Towards the remote broker, it behaves like several clients. One instance serves while the link is up.
  *
- *   outwards   `RemoteSends` turns the link's messages into SENDs, and `SentMessages` the receipts into confirmations.
+ * Link and bridge announce their *demand* to each other: the destinations that the consumers on their side want. Each
+ * numbers the messages that it gives to the other, and the other answers these numbers. A run of such consecutive
+ * numbers is a *series*.
+ *
+ *   outwards   `RemoteSends` turns the link's messages into SENDs, and `SentMessages` the receipts into answers.
  *   inwards    `RemoteFetches` subscribes, and gives the MESSAGEs to the link.
  *
  * For example, a worker here subscribes to /queue/jobs. The link announces that, and the bridge subscribes at the
@@ -35,12 +35,7 @@ const anything = { credit: null, durable: false, selectors: null };
  * - Destinations do not share connections, so an error that ends a connection affects only one destination.
  *   `RemoteSubscriptions` has an exception for ActiveMQ.
  *
- * *Demand* says which destinations a broker's consumers want. *Credit* is the number of queue messages that a receiver
- * allows, counted for a queue or pattern, the *credit key*. A *series* is the consecutive numbers of one sender. The
- * link sends a numbered message as `handOver`, and one that it has not stored as `pass`.
- *
- * A message's `path` lists the brokers that it has passed. `isTopicDemand` is true for topics and their patterns.
- * Methods append the actions for their caller to `out`.
+ * The bridge does no I/O. Methods append the actions for their caller to `out`.
  */
 export class Bridge<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
@@ -53,7 +48,7 @@ export class Bridge<M extends BridgedMessage> {
   /** Null: the remote broker does not report its consumers. */
   readonly #consumers: RemoteConsumers | null;
   readonly #fetches: RemoteFetches<M>;
-  /** Makes the ids of the messages that have no position in the log. */
+  /** Makes the ids of *transient* messages, which this broker has not stored. */
   #transientCount = 0;
 
   constructor(options: BridgeOptions<M>) {
@@ -104,8 +99,9 @@ export class Bridge<M extends BridgedMessage> {
       case 'taken':
         this.#fetches.handleLinkMessage(message, nowMs, out);
         break;
-      // The link starts or continues its series. It hands over again all that follows `settled`, the last number whose
-      // answer is in this broker's log, so the bridge gives up the messages that it has got so far.
+      // The link starts or continues its series. `settled` is the last number whose answer this broker has stored. The
+      // link sends all later messages again, so the bridge drops those that still wait. SENDs that are already written
+      // can't be recalled. Their receipts go to `memory.confirmed`, which keeps these messages from being sent twice.
       case 'begin':
         this.#sends.abandonAll();
         this.#sentMessages.begin(message.series, this.#options.store.bound()?.settled ?? 0, out);
@@ -114,17 +110,19 @@ export class Bridge<M extends BridgedMessage> {
       case 'end':
         this.#sentMessages.end(message.series, out);
         break;
+      // A stored message, which has a number.
       case 'handOver':
         this.#send(message.message, message.number, nowMs);
         break;
+      // A transient message.
       case 'pass':
         this.#send(message.message, null, nowMs);
         break;
-      // Another product does not tell which id a message has there.
+      // The link asks which id a message has at the remote broker. STOMP cannot find that out.
       case 'locate':
         out.push({ type: 'toLink', message: { ...message, type: 'located', id: null } });
         break;
-      // The bridge ends no series, asks for no ids, and takes no notices of gaps.
+      // Only a Lockstep broker has a use for these.
       case 'gap':
       case 'ended':
       case 'located':
@@ -136,6 +134,7 @@ export class Bridge<M extends BridgedMessage> {
   /** Handles an event from the remote broker. Call `flush` afterwards. */
   handleRemoteEvent(event: RemoteEvent<M>, nowMs: number, out: BridgeAction<M>[]): void {
     switch (event.type) {
+      // ActiveMQ reports the bridge's own subscriptions as consumers too. `RemoteConsumers` ignores them by session id.
       case 'opened':
         if (this.#consumers !== null) this.#options.memory.sessions.add(event.session);
         break;
@@ -143,13 +142,16 @@ export class Bridge<M extends BridgedMessage> {
         this.#sends.handleReceipt(event.connection, event.id, nowMs, out);
         this.#fetches.handleRemoteEvent(event, nowMs, out);
         break;
+      // ActiveMQ reports that a consumer has come or gone.
       case 'advisory':
         for (const destination of this.#consumers?.handleAdvisory(event.topic, event.body) ?? []) {
           this.#updateRemoteDemand(destination);
-          if (this.#consumers!.demandFor(destination) !== null) this.#fetches.giveBackObjects(destination, nowMs);
+          // A consumer there may be able to read the Java object messages that ActiveMQ cannot convert for the bridge.
+          const hasConsumers = this.#consumers!.demandFor(destination) !== null;
+          if (hasConsumers) this.#fetches.giveBackUnconvertible(destination, nowMs);
         }
         break;
-      // Either part may have used the connection. The other one does not know its number.
+      // The connection belongs to `#sends` or to `#fetches`. Each ignores a connection that is not its own.
       case 'closed':
         this.#sends.handleClosed(event.connection, event.reason, event.fault, nowMs);
         this.#fetches.handleRemoteEvent(event, nowMs, out);
@@ -174,9 +176,8 @@ export class Bridge<M extends BridgedMessage> {
   }
 
   /**
-   * The link is down, and the caller closes all connections. `isRequested`: this broker has closed the link, so the
-   * next bridge tries the stopped queues again. A queue is *stopped* if it has a message that this broker cannot take,
-   * and that further deliveries might destroy.
+   * The link is down, and the caller closes all connections. `isRequested`: this broker has closed the link on purpose,
+   * for example because an operator has paused or changed it.
    */
   end(isRequested: boolean, nowMs: number): void {
     const { memory } = this.#options;
@@ -184,17 +185,19 @@ export class Bridge<M extends BridgedMessage> {
     this.#sends.end();
     // The remote broker has these messages, and the link does not know it. The next bridge must not send them again.
     for (const id of this.#sentMessages.unreported) memory.confirmed.add(id);
+    // These queues are not fetched because of a message that this broker cannot take. The operator may have removed that
+    // message, so the next bridge tries them again.
     if (isRequested) memory.stopped.clear();
   }
 
-  /** `number`: the message's number on the link; null: it is transient, so nobody stores or confirms it. */
+  /** `number`: the message's number in the link's series; null: the message is transient, and gets no answer. */
   #send(message: M, number: number | null, nowMs: number): void {
     const { store, sizeOf } = this.#options;
-    // A message keeps its position in the log when the link hands it over again, so `memory.confirmed` recognizes its
-    // id.
-    const bound = number === null ? undefined : store.bound()?.at(number);
-    const id = bound === undefined ? `transient ${++this.#transientCount}` : `${message.destination} ${bound.position}`;
-    const bytes = bound?.size ?? sizeOf(message);
+    // `bound()` has the stored messages of the series. A message that the link sends again may have a new number, but
+    // keeps its position in the replicated log. So the position makes the id that `memory.confirmed` recognizes.
+    const stored = number === null ? undefined : store.bound()?.at(number);
+    const id = stored === undefined ? `transient ${++this.#transientCount}` : `${message.destination} ${stored.position}`;
+    const bytes = stored?.size ?? sizeOf(message);
     if (number !== null) this.#sentMessages.add(number, bytes);
     this.#sends.add({ message, id, bytes, number }, nowMs);
   }
@@ -222,8 +225,9 @@ export class Bridge<M extends BridgedMessage> {
       out.push({ type: 'subscribeToAdvisories' });
       for (const topic of this.#options.memory.durables.topics) this.#updateRemoteDemand(topic);
     }
-    for (const destination of listed) this.#remoteDemand.setDemand(destination, anything);
-    if (replies !== null) this.#remoteDemand.setDemand(replies, anything);
+    // The destinations that the configuration lists, and the remote broker's reply queues, need no reported consumer.
+    for (const destination of listed) this.#remoteDemand.setDemand(destination, unlimitedDemand);
+    if (replies !== null) this.#remoteDemand.setDemand(replies, unlimitedDemand);
   }
 
   /**
@@ -233,15 +237,16 @@ export class Bridge<M extends BridgedMessage> {
   #yieldToLocalDemand(): void {
     if (this.#consumers !== null || !this.#options.fetches) return;
     for (const destination of this.#options.listed) {
-      const isWantedHere = !isTopicDemand(destination) && this.#localDemand.brokersFor(destination).length > 0;
-      this.#remoteDemand.setDemand(destination, isWantedHere ? null : anything);
+      const isQueue = !isTopicDemand(destination);
+      const isWantedHere = isQueue && this.#localDemand.brokersFor(destination).length > 0;
+      this.#remoteDemand.setDemand(destination, isWantedHere ? null : unlimitedDemand);
     }
   }
 
   /** Updates the announced demand of the remote broker's consumers. A listed destination always has demand. */
   #updateRemoteDemand(destination: string): void {
     const want = this.#options.listed.includes(destination)
-      ? anything
+      ? unlimitedDemand
       : (this.#consumers?.demandFor(destination) ?? null);
     this.#remoteDemand.setDemand(destination, want);
   }

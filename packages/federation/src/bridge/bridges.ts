@@ -26,7 +26,7 @@ export interface BridgesPorts {
   readonly random: Random;
   /** The links' durable subscriptions at other products. */
   readonly keeper: Pick<SubscriptionKeeper<BridgeSettings>, 'recordedFor' | 'keepTopics' | 'obstacles'>;
-  /** Returns what the link's bridge may read of this broker. `host`: the link's virtual host. */
+  /** Returns the bridge's view of this broker's limits and stored messages. `host`: the link's virtual host. */
   readonly storeOf: (link: string, host?: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
   readonly now: () => number;
@@ -43,20 +43,21 @@ interface BridgedLink {
   readonly memory: BridgeMemory;
   /** Which addresses work for the queues of a RabbitMQ. */
   readonly rabbitQueues: RabbitQueues;
-  /** The latest one, which may have ended. */
+  /** Runs the link's latest bridge, which may have ended; null: the link has never been up. */
   connection: BridgeConnection | null;
 }
 
 /**
- * The bridges of a node's links to other products. Each time such a link comes up, `open` assembles a new bridge from
- * the link's settings and from the product that has answered. Its parts are:
+ * The bridges of a node's links to other products. A *bridge* translates between a link's protocol and plain STOMP.
+ * Each time such a link comes up, `open` assembles a new bridge from the link's settings and from the product that has
+ * answered. Its parts are:
  *
  *   `BridgeConnection`   takes the link's messages, and runs the parts below.
  *   `Bridge`             decides what to send and to subscribe to. It does no I/O.
  *   `RemoteConnection`   is one of the STOMP connections that the `Bridge` asks for.
  *   `Dialect`            tells these parts how the product differs from others.
  *
- * Invariant: all bridges of a link share one `BridgeMemory`, and only the latest one is asked.
+ * Invariant: all bridges of a link share one `BridgeMemory`. `obstacles` and `admits` ask only the latest bridge.
  */
 export class Bridges {
   readonly #ports: BridgesPorts;
@@ -98,8 +99,10 @@ export class Bridges {
   open(link: BridgeSettings, first: ClientConnection, dial: DialAddress, events: BridgeEvents): BridgeConnection {
     const { clock, random, keeper } = this.#ports;
     const state = this.#stateOf(link);
-    const dialect = chooseDialect(first, link.peer);
+    const { peer: configuredProduct } = link;
+    const dialect = chooseDialect(first, configuredProduct);
     const options = this.#bridgeOptions(link, dialect, state.memory);
+    const configuredDestinations = [...options.listed, ...link.drains];
     const ports: BridgeConnectionPorts = {
       clock,
       random,
@@ -108,15 +111,17 @@ export class Bridges {
       // brokers with other queues and consumers.
       dial: async (clientId) => dial(first.broker, clientId),
       exchanges: new LinkedExchanges(link.exchanges ?? []),
-      listed: [...options.listed, ...link.drains],
-      // A remote sender can fake a dead letter's original destination, so only a single name that the link admits is
-      // believed.
+      listed: configuredDestinations,
+      // A fetched dead letter names its original destination, and a retry here moves it to that destination. A remote
+      // sender can forge the name, so it must be a single destination to which the link may bring messages anyway.
       mayReach: (name) =>
         !isComposite(name) && !hasWildcard(name) && (options.filter.passes(name) || isDrained(link, name)),
       rabbitQueues: state.rabbitQueues,
       replyOptions: {
         peer: options.peer,
         receives: link.duplex || link.drains.length > 0,
+        // ActiveMQ needs the library XStream both to report its consumers and to convert map and object messages to
+        // JSON. So a broker that reports can also convert.
         converts: options.reportsConsumers,
       },
       keepTopics: (topics) =>
@@ -139,12 +144,16 @@ export class Bridges {
 
   #bridgeOptions(link: BridgeSettings, dialect: Dialect, memory: BridgeMemory): BridgeOptions<ForwardedMessage> {
     const { broker, keeper, storeOf, now, checksInvariants } = this.#ports;
-    const { name, peer, include, statics } = link;
-    const reportsConsumers = peer === 'activemq';
+    const { name, peer: configuredProduct, include, statics } = link;
+    const reportsConsumers = configuredProduct === 'activemq';
+    // The id of a Lockstep broker has no colon, so this id is unique in the network.
+    const remoteBrokerId = `${configuredProduct}:${name}`;
+    // These destinations are sent even if no consumer is known there. A broker that does not report its consumers is
+    // assumed to want all that the link includes.
+    const alwaysSent = reportsConsumers ? statics : [...new Set([...include, ...statics])];
     return {
       broker,
-      // The id of a Lockstep broker has no colon, so this id is unique in the network.
-      peer: `${peer}:${name}`,
+      peer: remoteBrokerId,
       link: name,
       dialect,
       reportsConsumers,
@@ -152,8 +161,7 @@ export class Bridges {
       drains: link.drains,
       filter: new LinkFilter(bridgeFilterOf(link)),
       prefetch: link.inFlightMax,
-      // A broker that does not report its consumers is assumed to want all that the link includes.
-      listed: reportsConsumers ? statics : [...new Set([...include, ...statics])],
+      listed: alwaysSent,
       exchanges: (link.exchanges ?? []).map(({ pattern }) => pattern),
       replies: dialect.replyPatternOf(name),
       memory,

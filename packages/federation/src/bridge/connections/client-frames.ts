@@ -9,6 +9,7 @@ const closeTimeoutMs = 5000;
 export function disconnect(client: ClientConnection, clock: Clock): void {
   const timer = clock.setTimer(closeTimeoutMs, () => client.destroy());
   client.listen({ frame() {}, closed: () => timer.cancel() });
+  // The bridge may have paused reading, and a paused connection would not notice that the remote broker closes it.
   client.resume();
   client.write('DISCONNECT', []);
   client.end();

@@ -11,38 +11,49 @@ export function durableNamePrefix(broker: string, link: string): string {
   return `lockstep~${broker}~${link}~`;
 }
 
+/** Values of `takesOverAtMs`: for a subscription from before the link came up, and for one that lacks its receipt. */
+const alreadyTakenOver = -Infinity;
+const notConfirmed = Infinity;
+
 interface Durable extends DurableSubscription {
-  /** undefined: `topic` is a name. */
+  /** The parsed `topic`; undefined: `topic` has no wildcard. */
   readonly pattern: DestinationPattern | undefined;
-  /** From then on, ordinary subscriptions leave its messages to it; Infinity: it is not confirmed yet. */
-  servesFromMs: number;
+  /** From this time on, the messages of `topic` are taken from this subscription, and not from non-durable ones. */
+  takesOverAtMs: number;
   /** Why the remote broker has refused the last SUBSCRIBE; null: it has not. */
   refusal: string | null;
 }
 
 export interface DurableTopicsOptions {
-  /** The subscriptions that the log has, the oldest first. */
+  /** The subscriptions that the replicated log has, the oldest first. */
   readonly recorded: readonly DurableSubscription[];
-  /** How long an ordinary subscription continues beside the durable one that replaces it. */
+  /** How long a non-durable subscription continues beside the durable one that replaces it. */
   readonly overlapMs: number;
 }
 
 /**
- * The durable subscriptions by which a link gets the topic messages that another product receives while the link is
- * down. `plan` decides which ones are needed, the log records them, and the bridge makes those in `subscriptions`.
+ * Decides which durable subscriptions a link has at another product, and which subscription delivers each topic. A
+ * durable subscription collects messages while the link is down. An *ordinary* subscription is one that is not durable.
  *
- * Subscriptions can overlap, and one can be far behind another, so message ids cannot find all repetitions. Instead,
- * each topic has one *owner*: the oldest durable subscription that covers it and is not refused. All other
- * subscriptions drop the topic's messages. For example, /topic/a.b is kept, and /topic/a.> is added. The first
- * subscription remains the owner of /topic/a.b. It stays even when its own subscriber leaves, because its backlog has
- * messages that the second has dropped.
+ * A durable subscription comes about in four steps:
  *
- * A durable pattern at an ActiveMQ gets only one copy of a message that was sent to several of its topics. The ordinary
- * subscriptions therefore continue beside it, and bring such copies while the link is up.
+ * 1. `plan` returns its topic, and the caller writes a record to the replicated log.
+ * 2. `setRecorded` reports the committed record. The caller finds it in `subscriptions`, and sends the SUBSCRIBE.
+ * 3. `handleConfirmed` reports the receipt.
+ * 4. After `overlapMs`, it takes over from the topic's ordinary subscription.
+ *
+ * Two subscriptions can cover the same topic, and would then deliver each message twice. Recent message ids cannot
+ * reveal all these duplicates, because one subscription can be far behind the other. So each topic has one *owner*: the
+ * oldest durable subscription that covers it and is not refused. The other subscriptions drop the topic's messages.
+ * For example, /topic/a.b has a subscription, and /topic/a.> is added. The first remains the owner of /topic/a.b.
+ *
+ * The exception is *copies*. If one message is sent to both /topic/a.x and /topic/a.y, ActiveMQ gives a durable
+ * subscription to /topic/a.> only one of the two copies. So ordinary subscriptions continue beside a durable pattern,
+ * and do not drop copies.
  */
 export class DurableTopics {
   readonly #options: DurableTopicsOptions;
-  /** By topic, the oldest first. */
+  /** The subscriptions that have a committed record, by topic, the oldest first. `plan` removes the useless ones. */
   #durables = new Map<string, Durable>();
   /** The last result of `plan`. It can have topics whose records are not committed yet. */
   #planned: readonly string[] = [];
@@ -51,19 +62,20 @@ export class DurableTopics {
 
   constructor(options: DurableTopicsOptions) {
     this.#options = options;
-    for (const one of options.recorded) this.#durables.set(one.topic, createDurable(one, -Infinity));
+    for (const one of options.recorded) this.#durables.set(one.topic, createDurable(one, alreadyTakenOver));
   }
 
-  /** The subscriptions that are both recorded and planned, the oldest first. */
+  /** The durable subscriptions that the caller should have at the remote broker now, the oldest first. */
   get subscriptions(): readonly DurableSubscription[] {
     return [...this.#durables.values()];
   }
 
-  /** When the next ordinary subscription can end; Infinity: none waits for that. */
+  /** When the next durable subscription takes over; Infinity: none is about to. */
   nextMs(nowMs: number): number {
-    return Math.min(...[...this.#durables.values()].map((one) => one.servesFromMs).filter((ms) => ms > nowMs));
+    return Math.min(...[...this.#durables.values()].map((one) => one.takesOverAtMs).filter((ms) => ms > nowMs));
   }
 
+  /** Tells operators which topics lack a durable subscription. The first of `#excess` stands for all of them. */
   get obstacles(): readonly BridgeObstacle[] {
     const refused = [...this.#durables.values()].flatMap(({ topic, refusal }) =>
       refusal === null ? [] : [{ destination: topic, cause: refusal }],
@@ -77,49 +89,56 @@ export class DurableTopics {
     return (this.#durables.get(topic)?.refusal ?? null) !== null;
   }
 
-  /** Call `plan` afterwards. */
+  /** Takes the committed records. They may include useless subscriptions, so call `plan` afterwards. */
   setRecorded(recorded: readonly DurableSubscription[]): void {
     const before = this.#durables;
     this.#durables = new Map();
     for (const one of recorded) {
       const known = before.get(one.topic);
-      this.#durables.set(one.topic, known?.name === one.name ? known : createDurable(one, Infinity));
+      this.#durables.set(one.topic, known?.name === one.name ? known : createDurable(one, notConfirmed));
     }
   }
 
   /**
-   * Returns the topics and patterns that need a subscription. `wanted`: the durable demand. `mayStay`: whether an
-   * existing subscription is still of use.
+   * Returns the topics and patterns that need a durable subscription. `wanted`: those that durable subscribers here
+   * want. `mayStay`: whether an existing subscription is still of use. A useful one stays even if a newer pattern covers
+   * its topic, because its backlog has messages that the pattern's subscription has dropped.
    */
   plan(wanted: readonly string[], mayStay: (topic: string) => boolean): readonly string[] {
     for (const topic of this.#durables.keys()) if (!mayStay(topic)) this.#durables.delete(topic);
     const kept = [...this.#durables.keys()];
-    const all = [...kept, ...removeCovered(wanted).filter((one) => !kept.some((topic) => coversName(topic, one)))];
+    const added = removeCovered(wanted).filter((one) => !kept.some((topic) => coversName(topic, one)));
+    const all = [...kept, ...added];
     this.#planned = all.slice(0, subscriptionsMax);
     this.#excess = all.slice(subscriptionsMax);
     return this.#planned;
   }
 
-  /**
-   * Whether the topic or pattern needs an ordinary subscription. `hasOne`: it has one now, which continues until the
-   * durable one serves.
-   */
-  needsOrdinary(topic: string, hasOne: boolean, nowMs: number): boolean {
+  /** Whether the topic or pattern needs an ordinary subscription. `hasOrdinary`: it has one now. */
+  needsOrdinary(topic: string, hasOrdinary: boolean, nowMs: number): boolean {
     const owner = this.#ownerOf(topic);
     // A durable pattern misses copies, which the ordinary subscription brings.
     if (owner?.pattern !== undefined) return true;
-    if (owner !== undefined) return hasOne && nowMs < owner.servesFromMs;
-    // A name whose durable subscription only waits for its record gets no new ordinary one.
-    const isComing = this.#planned.includes(topic) && !this.#durables.has(topic);
-    return hasOne || !isComing || hasWildcard(topic);
+    // An existing ordinary subscription continues until an owner has taken over.
+    if (hasOrdinary) return owner === undefined || nowMs < owner.takesOverAtMs;
+    if (owner !== undefined) return false;
+    // Whether or not a pattern gets an owner, it needs an ordinary subscription.
+    if (hasWildcard(topic)) return true;
+    // A new ordinary subscription is not worth making if the durable one is about to follow.
+    const awaitsRecord = this.#planned.includes(topic) && !this.#durables.has(topic);
+    return !awaitsRecord;
   }
 
-  /** Whether another subscription brings the message. `durableName`: that of the one that has delivered it. */
+  /**
+   * Whether to drop the message, because the topic's owner brings it too. `durableName`: the durable subscription that
+   * has delivered the message; undefined: an ordinary one has.
+   */
   isOwnedByOther(delivery: RemoteDelivery<BridgedMessage>, durableName: string | undefined, nowMs: number): boolean {
     const owner = this.#ownerOf(delivery.message.destination);
     if (owner === undefined) return false;
     if (durableName !== undefined) return owner.name !== durableName;
-    return nowMs >= owner.servesFromMs && !(owner.pattern !== undefined && delivery.isCopy === true);
+    const ownerMayMissCopy = owner.pattern !== undefined && delivery.isCopy === true;
+    return nowMs >= owner.takesOverAtMs && !ownerMayMissCopy;
   }
 
   /** The SUBSCRIBE of the topic's durable subscription has its receipt. */
@@ -127,7 +146,7 @@ export class DurableTopics {
     const durable = this.#durables.get(topic);
     if (durable === undefined) return;
     durable.refusal = null;
-    durable.servesFromMs = Math.min(durable.servesFromMs, nowMs + this.#options.overlapMs);
+    durable.takesOverAtMs = Math.min(durable.takesOverAtMs, nowMs + this.#options.overlapMs);
   }
 
   /** The subscription owns no topic until a later SUBSCRIBE is confirmed. */
@@ -135,7 +154,7 @@ export class DurableTopics {
     const durable = this.#durables.get(topic);
     if (durable === undefined) return;
     durable.refusal = reason;
-    durable.servesFromMs = Infinity;
+    durable.takesOverAtMs = notConfirmed;
   }
 
   #ownerOf(topic: string): Durable | undefined {
@@ -146,7 +165,7 @@ export class DurableTopics {
   }
 }
 
-function createDurable({ name, topic }: DurableSubscription, servesFromMs: number): Durable {
+function createDurable({ name, topic }: DurableSubscription, takesOverAtMs: number): Durable {
   const pattern = hasWildcard(topic) ? DestinationPattern.parse(topic) : undefined;
-  return { name, topic, pattern, servesFromMs, refusal: null };
+  return { name, topic, pattern, takesOverAtMs, refusal: null };
 }

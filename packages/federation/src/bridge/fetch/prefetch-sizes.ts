@@ -3,13 +3,10 @@ import type { BridgedMessage, LocalStore } from '../bridge-types.ts';
 import type { HeldMessages } from './held-messages.ts';
 import { heldBytesMax } from './subscription-connections.ts';
 
-/**
- * A reduced prefetch is multiplied by `factor` once `rounds` times that prefetch of messages have been stored in a row
- * without waiting for room.
- */
+/** A prefetch of 5 grows to 5 × `factor` after 5 × `rounds` messages in a row are stored without waiting for room. */
 const growth = { factor: 10, rounds: 100 };
-/** Without a delivery limit, the most places of a prefetch for messages that are left at the remote broker. */
-const leftPrefetchMax = 30_000;
+/** The most extra places in a prefetch for skipped messages, at a broker that does not limit deliveries. */
+const skippedPlacesMax = 30_000;
 
 /** A subscription's prefetch, and its use. */
 export interface PrefetchUse {
@@ -17,7 +14,11 @@ export interface PrefetchUse {
   readonly prefetch: number;
   /** The prefetch that the consumers here wanted when the subscription began. */
   readonly wanted: { readonly prefetch: number };
-  readonly held: Pick<HeldMessages<BridgedMessage>, 'leftCount' | 'storedInRow' | 'countedCause'>;
+  /**
+   * `storedInRow`: the messages stored since one had to wait for room. `stopReason` is set if the remote broker counts
+   * the deliveries of a skipped message.
+   */
+  readonly held: Pick<HeldMessages<BridgedMessage>, 'skippedCount' | 'storedInRow' | 'stopReason'>;
   /** Totals since the subscription began, which give the average size of a message. */
   readonly received: { messages: number; bytes: number };
 }
@@ -28,8 +29,8 @@ export interface PrefetchUse {
  *
  * A subscription gets the prefetch that the consumers here want, with two corrections:
  *
- * - Messages that are too large or unconvertible are *left* at the remote broker, unacknowledged. Each keeps a place in
- *   the prefetch, so the prefetch gets extra places for them.
+ * - Messages that are too large or unconvertible are *skipped*: they stay at the remote broker, unacknowledged. Each
+ *   keeps a place in the prefetch, so the prefetch gets extra places for them.
  * - When a subscription ends, the remote broker counts a delivery for each unacknowledged message. If it may limit the
  *   deliveries, the prefetch stays within the room of the queue here, shrinks after a failure, and grows with success.
  *
@@ -41,7 +42,7 @@ export class PrefetchSizes {
   readonly #store: Pick<LocalStore, 'countFree'>;
   /** Outlives the bridge. By queue: the reduced `prefetch`, and why a queue is `stopped` until an operator acts. */
   readonly #memory: Pick<BridgeMemory, 'prefetch' | 'stopped'>;
-  /** By queue: the extra places for the messages that are left. */
+  /** By queue: the extra places for skipped messages. */
   readonly #extraPlaces = new Map<string, number>();
 
   constructor(
@@ -57,31 +58,32 @@ export class PrefetchSizes {
   /** The prefetch for a new subscription. */
   choose(destination: string, wanted: number): number {
     const extra = this.#extraPlaces.get(destination) ?? 0;
-    if (!this.#mayLimitDeliveries) return wanted + Math.min(extra, leftPrefetchMax);
+    if (!this.#mayLimitDeliveries) return wanted + Math.min(extra, skippedPlacesMax);
     const room = Math.min(this.#memory.prefetch.get(destination) ?? Infinity, this.#store.countFree(destination));
     return Math.min(wanted, Math.max(1, room) + extra);
   }
 
   /**
-   * Whether the subscription should be renewed because the consumers here want a larger prefetch. That takes twice the
-   * earlier one, so that not every new consumer causes a renewal. It is never worth a delivery that may be counted.
+   * Whether the subscription should be renewed because the consumers here want a larger prefetch. They must want at
+   * least twice as much as before, so that not every new consumer causes a renewal. Never at a broker that may limit
+   * deliveries, because a renewal adds a delivery to each unacknowledged message.
    */
   isOutgrown({ wanted }: PrefetchUse, wantedNow: number): boolean {
     return !this.#mayLimitDeliveries && wantedNow >= wanted.prefetch * 2;
   }
 
-  /**
-   * Notes a larger prefetch for a queue's next subscription, and returns true, in two cases: left messages fill the
-   * present one, or a reduced one may grow (`growth`) to at least twice its size. The caller then renews it.
-   */
+  /** Notes a larger prefetch for a queue's next subscription, if one is due. True: the caller renews the subscription. */
   tryRaise(use: PrefetchUse): boolean {
     const { destination, prefetch, wanted, held } = use;
-    if (prefetch >= (this.#mayLimitDeliveries ? wanted.prefetch : leftPrefetchMax)) return false;
-    // A renewal could make the remote broker drop a left message whose deliveries it counts.
-    if (held.leftCount >= prefetch && held.countedCause === null) {
-      this.#extraPlaces.set(destination, held.leftCount * growth.factor);
+    const prefetchMax = this.#mayLimitDeliveries ? wanted.prefetch : skippedPlacesMax;
+    if (prefetch >= prefetchMax) return false;
+    // Skipped messages fill the whole prefetch, so no other message can come. But with a `stopReason`, a renewal could
+    // make the remote broker drop one of them.
+    if (held.skippedCount >= prefetch && held.stopReason === null) {
+      this.#extraPlaces.set(destination, held.skippedCount * growth.factor);
       return true;
     }
+    // A reduced prefetch grows after enough successes, if it can at least double.
     if (!this.#mayLimitDeliveries || held.storedInRow < prefetch * growth.rounds) return false;
     const larger = Math.min(prefetch * growth.factor, fittingCount(use), this.#store.countFree(destination));
     if (larger < prefetch * 2) return false;
@@ -103,15 +105,15 @@ export class PrefetchSizes {
     // With the prefetch 1, the unreadable message is the next one in the queue, so each new subscription would fail
     // too.
     if (unreadable !== null && prefetch === 1) this.#memory.stopped.set(destination, unreadable);
-    // The connection may have failed because the prefetch was more than the bridge holds in memory. The bridge then
-    // stops reading, and RabbitMQ reads neither heart-beats nor acknowledgements until it has written all that it has
-    // prefetched.
+    // After an unreadable message, the prefetch 1 lets the messages before it pass. Any other failure may come from a
+    // prefetch that exceeds the bridge's memory limit: the bridge then stops reading, and RabbitMQ reads neither
+    // heart-beats nor ACKs until it has written all prefetched messages. So the prefetch shrinks to fit that limit.
     const reduced = unreadable === null ? fittingCount(use) : 1;
     if (reduced < prefetch) this.#memory.prefetch.set(destination, reduced);
   }
 }
 
-/** How many messages of the subscription's average size a connection holds. */
+/** How many messages of the subscription's average size fit into a connection's memory limit; Infinity: none has come. */
 function fittingCount({ received }: PrefetchUse): number {
   return received.bytes === 0 ? Infinity : Math.ceil((heldBytesMax.connection * received.messages) / received.bytes);
 }

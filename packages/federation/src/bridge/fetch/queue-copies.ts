@@ -17,38 +17,41 @@ type Delivery = RemoteDelivery<BridgedMessage>;
  * Invariant: a subscription acknowledges at most one copy of a message.
  */
 export class QueueCopies {
-  /** The queues of the first copies, by `copyKeyOf`. */
+  /** By `copyKeyOf`: the queue of each first copy that has no ACK yet. */
   readonly #unacknowledged = new Map<string, string>();
   /** Like `#unacknowledged`, for first copies whose ACK is sent. The next copy may already be on its way then. */
   readonly #acknowledged = new RecentMap<string, string>(recentIdsMax);
   /** Queues of which a second copy was left unacknowledged. Their later messages are left too, to keep the order. */
   readonly #deferredQueues = new Set<string>();
-  /** The keys of the first copies that those queues wait for. */
+  /** The keys of the unacknowledged first copies for which a second copy waits. */
   readonly #awaited = new Set<string>();
-  readonly #tooLarge: RecentMap<string>;
-  /** A new subscription could take copies that this one has had to leave. */
+  /**
+   * The keys of the messages whose first copy is *skipped*: it is never acknowledged, because it is too large or
+   * ActiveMQ cannot convert it. The keys outlive the subscription.
+   */
+  readonly #skipped: RecentMap<string>;
+  /** A new subscription could take messages that this one has deferred. */
   needsRenewal = false;
-  /** Size of the largest message that was left. */
+  /** Size of the largest message of `#deferredQueues`. */
   deferredBytesMax = 0;
 
-  /** `tooLarge`: the keys of messages that are never acknowledged. It outlives the subscription. */
-  constructor(tooLarge: RecentMap<string>) {
-    this.#tooLarge = tooLarge;
+  constructor(skipped: RecentMap<string>) {
+    this.#skipped = skipped;
   }
 
   /** Notes a delivery. Returns true if it must be neither stored nor acknowledged. */
   defers(delivery: Delivery): boolean {
     const key = copyKeyOf(delivery);
     const queue = delivery.message.destination;
-    const first = this.#unacknowledged.get(key) ?? this.#acknowledged.get(key);
-    if (first === undefined) this.#unacknowledged.set(key, queue);
-    else if (first !== queue) {
+    const firstQueue = this.#unacknowledged.get(key) ?? this.#acknowledged.get(key);
+    if (firstQueue === undefined) this.#unacknowledged.set(key, queue);
+    else if (firstQueue !== queue) {
+      // This is a second copy. A new subscription can take it once the first copy has its ACK.
       if (this.#unacknowledged.has(key)) this.#awaited.add(key);
       else this.needsRenewal = true;
-      // A first copy that is too large is never acknowledged, so no renewal would help. Later messages of the queue
-      // therefore do not wait for this copy.
-      if (!this.#tooLarge.has(key)) this.#deferredQueues.add(queue);
-      else return true;
+      // If the first copy never gets an ACK, no renewal helps. So the queue's later messages do not wait for this copy.
+      if (this.#skipped.has(key)) return true;
+      this.#deferredQueues.add(queue);
     }
     if (!this.#deferredQueues.has(queue)) return false;
     this.deferredBytesMax = Math.max(this.deferredBytesMax, delivery.bytes);
@@ -62,10 +65,11 @@ export class QueueCopies {
     this.needsRenewal ||= this.#awaited.has(key);
   }
 
-  noteTooLarge(delivery: Delivery): void {
+  /** If messages already wait behind a second copy of this message, a new subscription lets them pass. */
+  noteSkipped(delivery: Delivery): void {
     const key = copyKeyOf(delivery);
-    this.needsRenewal ||= this.#awaited.has(key) && !this.#tooLarge.has(key);
-    this.#tooLarge.add(key);
+    this.needsRenewal ||= this.#awaited.has(key) && !this.#skipped.has(key);
+    this.#skipped.add(key);
   }
 }
 

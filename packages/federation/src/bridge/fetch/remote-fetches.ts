@@ -204,7 +204,7 @@ export class RemoteFetches<M extends BridgedMessage> {
   /**
    * The queue's consumers at ActiveMQ have changed. They rank above the link, and may take its unconvertible objects.
    */
-  giveBackObjects(queue: string, nowMs: number): void {
+  giveBackUnconvertible(queue: string, nowMs: number): void {
     this.#ordinary.giveBackUnconvertible(queue, nowMs);
   }
 

@@ -19,6 +19,7 @@ import { FailedSubscriptions } from './failed-subscriptions.ts';
 import { messageSize } from '../message-size.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { HeldMessages } from './held-messages.ts';
+import type { StoreResult } from './held-messages.ts';
 import { PrefetchSizes } from './prefetch-sizes.ts';
 import type { PrefetchUse } from './prefetch-sizes.ts';
 import { QueueCopies } from './queue-copies.ts';
@@ -28,6 +29,9 @@ import { heldBytesMax, SubscriptionConnections } from './subscription-connection
 const reviewEveryMs = 1000;
 /** A queue that has been full for this long leaves a subscription or connection that it shares with others. */
 const sharedFullMs = 2000;
+
+/** What the link's refusals mean. `gone`: the destination has ceased to exist, so the message counts as stored. */
+const resultOfRefusal = { message: 'too-large', destination: 'no-room', gone: 'stored' } as const;
 
 export interface WantedSubscription extends Pick<
   RemoteSubscription,
@@ -41,21 +45,9 @@ interface Subscription<M extends BridgedMessage> extends RemoteSubscription, Pre
   /** What the caller wanted when the subscription began. Its actual selector and prefetch may differ. */
   readonly wanted: WantedSubscription;
   readonly connection: number;
-  /**
-   * The messages that are received and not acknowledged.
-   *
-   * - `bytes`: their memory. `inFlight`: how many are transfers without a reply.
-   * - `full`: the queues that lack room for them, each with the size of its first message, and since when.
-   * - `leftCount`: how many queue messages are too large or unconvertible, and so never acknowledged.
-   * - `countedCause`: why one is too large, if the remote broker counts its deliveries and might drop it; else
-   *   null.
-   */
+  /** The messages that are received and not acknowledged. */
   readonly held: HeldMessages<M>;
-  /**
-   * Only for a pattern that uses ACKs, at a broker that `acceptsOneAckForCopies`; else null. It finds the messages that
-   * must be left to the next subscription (see `defers`). `needsRenewal`: that subscription could take them now.
-   * `deferredBytesMax`: the size of the largest one.
-   */
+  /** Finds the messages that must be left to the next subscription (see `defers`); null: there can be none. */
   readonly copies: QueueCopies | null;
   /**
    * `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. `closed`:
@@ -71,6 +63,10 @@ export interface RemoteSubscriptionsOptions<M> {
    * does not fit; null: it fits.
    */
   readonly store: LocalStore;
+  /**
+   * Three maps by queue that outlive the link's connections. `full`: the queue waits for room for a message of that
+   * size. `stopped`: it waits for an operator, for that reason. `prefetch`: its reduced prefetch.
+   */
   readonly memory: Pick<BridgeMemory, 'full' | 'prefetch' | 'stopped'>;
   /** Begins the ids of the subscriptions. */
   readonly idPrefix: string;
@@ -88,9 +84,11 @@ export interface RemoteSubscriptionsOptions<M> {
 /**
  * Fetches messages from another product for a link. The caller says what to subscribe to (`setWanted`), passes in each
  * MESSAGE (`receive`) and the link's answer to it (`handleReply`), and calls `flush`, which returns the frames to send.
+ * A *transfer* is a fetched message that the link has got, in order to store it at this broker. The *prefetch* limits a
+ * subscription's unacknowledged messages.
  *
  * Each subscription has its own connection, so the end or the blocking of a connection affects only one destination.
- * The exception is the *shared* ones, which an ActiveMQ gets for the consumers here: there can be thousands of them.
+ * The exception is *shared* subscriptions. They serve the consumers here from an ActiveMQ, and there can be thousands.
  * `SubscriptionConnections` assigns the connections.
  *
  * When a subscription ends, the remote broker counts a delivery for each unacknowledged message, and it may limit the
@@ -104,11 +102,7 @@ export interface RemoteSubscriptionsOptions<M> {
  * Invariants:
  *
  * - A queue's message is acknowledged only when this broker has stored it.
- * - A destination has one subscription at a time. That ends only when the link has answered all its transfers.
- *
- * A *transfer* is a fetched message that the link has got. The *prefetch* limits a subscription's unacknowledged
- * messages. `memory` outlives the link's connections, and has three maps by queue: the `full` ones wait for room for a
- * message of that size, the `stopped` ones wait for an operator, and `prefetch` has a reduced prefetch.
+ * - A destination has one subscription at a time. It is removed only when the link has answered all its transfers.
  */
 export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #options: RemoteSubscriptionsOptions<M>;
@@ -119,8 +113,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #busy = new Set<Subscription<M>>();
   readonly #connections: SubscriptionConnections<M>;
   readonly #prefetchSizes: PrefetchSizes;
-  /** The messages whose first copy is too large and is never acknowledged. All `QueueCopies` share them. */
-  readonly #tooLargeCopies = new RecentMap<string>(recentIdsMax);
+  /** The messages whose first copy is never acknowledged. All `QueueCopies` share them. */
+  readonly #skippedCopies = new RecentMap<string>(recentIdsMax);
   /**
    * The destinations whose subscriptions have failed. Each pauses for a time that doubles with each failure. Its
    * `review` forgets old failures, and returns when it is due again.
@@ -203,17 +197,17 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     subscription.received.bytes += delivery.bytes;
     this.#busy.add(subscription);
     const { held, copies } = subscription;
-    const { leftCount } = held;
-    // `add` rejects only a topic's message that is too large. A topic would not keep it for later.
-    if (!held.add(delivery, nowMs)) this.acknowledge(delivery, out);
-    if (held.leftCount > leftCount) copies?.noteTooLarge(delivery);
+    const skippedBefore = held.skippedCount;
+    if (held.add(delivery, nowMs) === 'acknowledge') this.acknowledge(delivery, out);
+    // `add` skips a queue's message that is too large for this broker.
+    if (held.skippedCount > skippedBefore) copies?.noteSkipped(delivery);
   }
 
   /** Reports a queue's message of an open subscription that ActiveMQ cannot convert, and leaves it unacknowledged. */
   skipUnconvertible(delivery: RemoteDelivery<M>): void {
     const subscription = this.#byId.get(delivery.subscription)!;
     subscription.held.noteUnconvertible(delivery);
-    subscription.copies?.noteTooLarge(delivery);
+    subscription.copies?.noteSkipped(delivery);
     this.#busy.add(subscription);
   }
 
@@ -239,14 +233,12 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     if (acknowledges && state !== 'closed') out.push({ type: 'acknowledge', connection, delivery });
   }
 
-  /**
-   * Handles the link's reply to a transfer. The refusal `message` means that it is too large. `gone` means that its
-   * destination does not exist any more, so the message is acknowledged like a stored one.
-   */
+  /** Handles the link's reply to a transfer. */
   handleReply({ delivery, refusal }: TransferOutcome<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { held, copies, destination, state } = this.#byId.get(delivery.subscription)!;
-    if (refusal === 'message') copies?.noteTooLarge(delivery);
-    if (held.handleReply(delivery, refusal === 'gone' ? null : refusal, nowMs)) this.acknowledge(delivery, out);
+    const result: StoreResult = refusal === null ? 'stored' : resultOfRefusal[refusal];
+    if (result === 'too-large') copies?.noteSkipped(delivery);
+    if (held.handleReply(delivery, result, nowMs) === 'acknowledge') this.acknowledge(delivery, out);
     if (refusal === null && state === 'open') this.#failed.noteSuccess(destination);
   }
 
@@ -305,8 +297,9 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   /**
-   * Ends a subscription that has left copies of a message for its successor (`QueueCopies`). ActiveMQ may have sent a
-   * whole prefetch of them. If that retires the connection, all its subscriptions end.
+   * Ends a subscription that has deferred messages for its successor. ActiveMQ keeps these messages in memory until the
+   * connection ends, and there may be a whole prefetch of them. When they add up to too much, the connection is
+   * *retired*: all its subscriptions end, so that it can be closed.
    */
   #renewForCopies(subscription: Subscription<M>, nowMs: number): void {
     const { connection, copies, prefetch, state } = subscription;
@@ -326,22 +319,22 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { transfer, isDuplicate, dialect } = this.#options;
     const isTopic = isTopicDemand(destination);
     // The bridge stops reading a connection that holds too many bytes, which stops all destinations on that connection.
-    // To end this soon, the held messages go to the link without waiting for credit. So does a message whose deliveries
-    // the remote broker counts (`isCounted`).
-    const isUrgent = this.#connections.isUnread(connection) || held.bytes > heldBytesMax.connection;
-    // Subscriptions to topics can overlap.
+    // To resume reading soon, the held messages go to the link without waiting for credit. A message whose deliveries
+    // the remote broker counts (`isCounted`) does not wait either, because each further delivery might be its last.
+    const isUrgent = this.#connections.isUnread(connection) || held.memoryBytes > heldBytesMax.connection;
+    // Subscriptions to topics can overlap, so another one may have transferred the same message.
     if (isTopic && dialect.hasStableIds)
       for (const delivery of held.discard(isDuplicate)) this.acknowledge(delivery, out);
     held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
     const needsRenewal =
       !isTopic && (this.#prefetchSizes.tryRaise(subscription) || this.#blocksOthers(subscription, nowMs));
     if (needsRenewal) this.#end(subscription, nowMs);
-    else if (held.bytes === 0) this.#busy.delete(subscription);
+    else if (held.memoryBytes === 0) this.#busy.delete(subscription);
   }
 
   /**
-   * Whether a queue has been full for `sharedFullMs`, and shares its subscription or connection with others. A renewal
-   * frees them, but is not worth a delivery that may be counted.
+   * Whether to renew the subscription because a queue has been full for `sharedFullMs`, and holds up the other queues of
+   * its pattern or connection. Never at a broker that may limit deliveries: a renewal adds one to each held message.
    */
   #blocksOthers({ destination, wanted, held }: Subscription<M>, nowMs: number): boolean {
     if (this.#options.dialect.mayLimitDeliveries) return false;
@@ -398,9 +391,9 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { destination, held } = subscription;
     const { memory } = this.#options;
     if (isTopicDemand(destination)) return;
-    for (const [queue, { bytes }] of held.full) this.#waitForRoom(queue, bytes, nowMs);
+    for (const [queue, { firstMessageBytes }] of held.full) this.#waitForRoom(queue, firstMessageBytes, nowMs);
     if (held.full.size > 0) this.#prefetchSizes.noteFull(subscription);
-    if (held.countedCause !== null) memory.stopped.set(destination, held.countedCause);
+    if (held.stopReason !== null) memory.stopped.set(destination, held.stopReason);
   }
 
   #waitForRoom(queue: string, bytes: number, nowMs: number): void {
@@ -411,9 +404,9 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   /** Whether the subscription can stay as it is. */
   #isWanted(subscription: Subscription<M>): boolean {
     const { destination, selector, durableName } = subscription;
-    const now = this.#wanted.get(destination);
-    if (now === undefined || this.#selectorFor(destination, now) !== selector) return false;
-    return now.durableName === durableName && !this.#prefetchSizes.isOutgrown(subscription, now.prefetch);
+    const wanted = this.#wanted.get(destination);
+    if (wanted === undefined || this.#selectorFor(destination, wanted) !== selector) return false;
+    return wanted.durableName === durableName && !this.#prefetchSizes.isOutgrown(subscription, wanted.prefetch);
   }
 
   /** Leaves the full queues out of a pattern, because their messages would take up its whole prefetch. */
@@ -449,10 +442,11 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { converts, durableName } = wanted;
     const getsCopies = dialect.acceptsOneAckForCopies && hasWildcard(destination);
     // The broker accepts only one ACK for all copies of a message, and the other copies would keep their places in the
-    // prefetch for ever. So a topic pattern uses no ACKs. A durable one needs ACKs, and treats copies as a queue
-    // pattern does.
-    const acknowledges = !getsCopies || !isTopicDemand(destination) || durableName !== undefined;
-    const copies = getsCopies && acknowledges ? new QueueCopies(this.#tooLargeCopies) : null;
+    // prefetch for ever. So an ordinary (non-durable) topic pattern uses no ACKs. Queue patterns and durable
+    // patterns need ACKs, and get a `QueueCopies`.
+    const isOrdinaryTopic = isTopicDemand(destination) && durableName === undefined;
+    const acknowledges = !(getsCopies && isOrdinaryTopic);
+    const copies = getsCopies && acknowledges ? new QueueCopies(this.#skippedCopies) : null;
     const key = wanted.isShared ? this.#sharedKey(destination, copies !== null) : (durableName ?? destination);
     const connection = this.#connections.acquire(key);
     const prefetch = this.#prefetchSizes.choose(destination, wanted.prefetch);
@@ -468,9 +462,12 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   /**
-   * Queues, topics and the patterns of each use separate connections. A topic pattern can fill its connection, and the
-   * renewals of a queue pattern can retire its connection. A queue's message that ActiveMQ can't convert ends its
-   * connection, on which topics would miss messages.
+   * Returns the key that selects a shared connection. Queues, topics, queue patterns and topic patterns use separate
+   * connections, because three of these kinds can disturb the others:
+   *
+   * - A topic pattern has no prefetch limit, so it can flood its connection.
+   * - The renewals of a queue pattern can retire its connection.
+   * - A queue's message that ActiveMQ can't convert ends its connection. Topics would miss messages meanwhile.
    *
    * A pattern that `renewsForCopies` gets the same key each time, so that its messages keep their order.
    */
@@ -485,7 +482,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const heldBytes = new Map<number, number>();
     for (const { connection, state, held } of this.#busy)
       if (state === 'open' || state === 'ending')
-        heldBytes.set(connection, (heldBytes.get(connection) ?? 0) + held.bytes);
+        heldBytes.set(connection, (heldBytes.get(connection) ?? 0) + held.memoryBytes);
     this.#connections.setReading(heldBytes, out);
   }
 }
