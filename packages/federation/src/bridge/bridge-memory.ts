@@ -1,12 +1,12 @@
 import { DestinationPattern } from '@lockstep/core';
 import { RecentMap } from '@lockstep/kernel';
 
-/** Ten times the usual number of messages in transfer. */
+/** How many ids a list of recent ones keeps: ten times the usual number of unconfirmed messages on a link. */
 export const recentIdsMax = 10_000;
 
 /**
- * What a link to another product remembers while it is down. Each connection of the link has a new `Bridge`, and they
- * all share this object. It is only in the memory of the master's process.
+ * What a link to another product remembers while it is down. Each time the link comes up, it gets a new `Bridge`, and
+ * all its bridges share this object. It is only in the memory of the master's process.
  *
  * A `Bridge` acts as the remote end of the link. It sends the messages that the link *hands over* to it. It *fetches*
  * messages in the other direction, by subscribing at the remote broker.
@@ -28,7 +28,7 @@ export class BridgeMemory {
    * the bridge must not count them as consumers there.
    */
   readonly sessions: RecentMap<string> = new RecentMap(recentIdsMax);
-  /** The messages that an ActiveMQ has failed to convert (`QueueBrowser`). */
+  /** The JMS object messages that an ActiveMQ has failed to convert to JSON. They are not tried again. */
   readonly unconvertible: RecentMap<string> = new RecentMap(recentIdsMax);
   readonly durables: RemoteDurableSubscriptions = new RemoteDurableSubscriptions();
   readonly drained: DrainProgress = new DrainProgress();
@@ -94,9 +94,8 @@ class DrainProgress {
 }
 
 /**
- * Durable subscriptions at an ActiveMQ, which reports only subscribers that are connected. This list outlives
- * connections, but not a change of the master. A new master finds in the replicated state which topics the ActiveMQ
- * wants.
+ * The durable subscriptions of an ActiveMQ's own clients. ActiveMQ reports only subscribers that are connected, so the
+ * link must remember the others. A new master lacks this list, but finds the wanted topics in the replicated state.
  */
 export class RemoteDurableSubscriptions {
   /**

@@ -19,15 +19,15 @@ export interface BridgeOptions<M> {
    * topics of an ActiveMQ. This is independent of `dialect`: a link may use an ActiveMQ without its advisories.
    */
   readonly reportsConsumers: boolean;
-  /** Messages with demand here are fetched from the remote broker. */
+  /** Messages that consumers here want (their *demand*) are fetched from the remote broker. */
   readonly fetches: boolean;
   /** Queues that are drained: their messages are fetched without demand here. Names, or with ActiveMQ also patterns. */
   readonly drains: readonly string[];
-  /** Destinations whose messages are sent without announced demand: names, or the patterns of exchanges. */
+  /** Destinations that are sent even if no consumer is known there: names, or the topic patterns of `exchanges`. */
   readonly listed: readonly string[];
   /** The pattern of the destinations here that stand for reply queues of the remote broker; null: it has none. */
   readonly replies: string | null;
-  /** Those of `listed` that stand for exchanges. */
+  /** The topics and patterns in `listed` that stand for exchanges of a RabbitMQ. */
   readonly exchanges: readonly string[];
   /** The link's durable subscriptions in the log, the oldest first. */
   readonly recorded: readonly DurableSubscription[];

@@ -7,8 +7,8 @@ import { replyQueuesOf } from './dialects/rabbit-queues.ts';
 export interface BridgeSettings {
   readonly name: string;
   /**
-   * `activemq`: the remote broker reports its consumers. `stomp`: it does not, whichever product it is. A link to
-   * `lockstep` has no bridge.
+   * The kind of remote broker. `activemq`: it reports its consumers. `stomp`: it does not, whichever product it is. A
+   * link to `lockstep` has no bridge.
    */
   readonly peer: 'lockstep' | 'activemq' | 'stomp';
   /** The addresses of the remote broker. */
@@ -35,8 +35,8 @@ export interface BridgeSettings {
 
 /**
  * The destinations that may use the link. With `peer: stomp`, it includes the static queues too, and the queues here
- * that stand for a RabbitMQ's reply queues (`replyQueuesOf`). So its `include` is never empty, and admits only what is
- * named.
+ * that stand for a RabbitMQ's reply queues (`replyQueuesOf`). An empty `include` would admit everything, but this
+ * one is never empty, so such a link admits only what is named.
  */
 export function bridgeFilterOf({ name, peer, include, exclude, statics }: BridgeSettings): LinkFilterOptions {
   return { include: peer === 'stomp' ? [...include, ...statics, replyQueuesOf(name)] : include, exclude };

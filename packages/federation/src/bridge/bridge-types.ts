@@ -23,8 +23,8 @@ export interface RemoteDelivery<M> {
   /** Identifies the message across redeliveries, if the remote broker has such an id. */
   readonly id: string;
   /**
-   * A digest of the message's time and body. It tells apart messages with the same `id`, which a JMS property
-   * `message-id` can set to anything. Empty unless the dialect `hasStableIds`, and so is `digest`.
+   * A hash of the message's time and body. It tells apart messages with the same `id`, which a JMS property
+   * `message-id` can set to anything. Both digests are empty unless the product keeps ids across redeliveries.
    */
   readonly contentDigest: string;
   /**
@@ -46,7 +46,7 @@ export interface RemoteDelivery<M> {
   readonly bytes: number;
   /** Only from an ActiveMQ: it has no body, and may be a map or object message that was not converted. */
   readonly lacksBody?: boolean;
-  /** It lacks a body, and nothing shows that it had none. Its headers say so. */
+  /** It lacks a body, and the original may have had one. The header `x-lockstep-body:unknown` tells consumers so. */
   readonly isBodyUnknown?: boolean;
   /** Only from an ActiveMQ: the message was sent to another destination, or to a list, and may have further copies. */
   readonly isCopy?: boolean;
@@ -101,7 +101,7 @@ export type RemoteEvent<M> =
   | { readonly type: 'reply'; readonly delivery: RemoteDelivery<M> }
   /** An ActiveMQ has not created the temporary destination for the replies to a request. */
   | { readonly type: 'noReplyAddress'; readonly reason: string }
-  /** From this broker: the log has other durable subscriptions of the link now. They are listed the oldest first. */
+  /** From this broker: the link's durable subscriptions in the replicated log have changed. The oldest is first. */
   | { readonly type: 'recorded'; readonly subscriptions: readonly DurableSubscription[] }
   /** From ActiveMQ: a consumer has come or gone. */
   | { readonly type: 'advisory'; readonly topic: string; readonly body: Uint8Array }
@@ -151,16 +151,16 @@ export type BridgeAction<M> =
    * and deletes the others at the remote broker.
    */
   | { readonly type: 'keepTopics'; readonly topics: readonly string[] }
+  /** Acknowledges the message of a `reply` event. */
   | { readonly type: 'acknowledgeReply'; readonly delivery: RemoteDelivery<M> }
   | ConnectionAction<M>;
 
 /** The bridge's access to this broker: it reads the link's series and the limits, and reports dropped messages. */
 export interface LocalStore {
   /**
-   * The link's committed *series*: the consecutive numbers of the messages that it sends; null: it has none. The
-   * numbers up to `settled` are answered. `at` describes a later message, whose `position` is its place in this
-   * broker's log. Such a message is *bound*: it has left its queue, and waits for the answer. `at` returns undefined
-   * for any other number.
+   * The stored messages that are *bound* to the link: they have left their queues, have consecutive numbers, and wait
+   * for the bridge's answer. Null: the link has not begun to number messages. The numbers up to `settled` are answered.
+   * `at` returns a bound message's size and its position in the replicated log, or undefined for any other number.
    */
   bound(): {
     readonly settled: number;

@@ -10,13 +10,15 @@ import { RemoteFetches } from './fetch/remote-fetches.ts';
 import { RemoteSends } from './send/remote-sends.ts';
 import { SentMessages } from './send/sent-messages.ts';
 
-/** The demand of a non-durable consumer that takes everything: `credit` null is no limit, `selectors` null no filter. */
+/**
+ * The demand of a non-durable consumer that takes everything: `credit` null is no limit, `selectors` null no filter.
+ */
 const unlimitedDemand = { credit: null, durable: false, selectors: null };
 
 /**
  * Acts as the remote end of a link for a broker that speaks only STOMP, such as ActiveMQ or RabbitMQ. The *link* is the
  * part of this broker that exchanges messages with one other broker. Towards the link, the bridge behaves like another
- * Lockstep broker. Towards the remote broker, it behaves like several clients. One instance serves while the link is up.
+ * Lockstep broker. Towards the remote broker, it behaves like several clients. It ends when the link goes down.
  *
  * Link and bridge announce their *demand* to each other: the destinations that the consumers on their side want. Each
  * numbers the messages that it gives to the other, and the other answers these numbers. A run of such consecutive
@@ -61,7 +63,13 @@ export class Bridge<M extends BridgedMessage> {
     let connections = 0;
     const nextConnection = (): number => ++connections;
     this.#sends = new RemoteSends(
-      { transacts: dialect.prefersTransactions, window: prefetch, confirmed: memory.confirmed, store, nextConnection },
+      {
+        transacts: dialect.prefersTransactions,
+        inFlightMax: prefetch,
+        confirmed: memory.confirmed,
+        store,
+        nextConnection,
+      },
       this.#sentMessages,
     );
     this.#fetches = new RemoteFetches(options, this.#localDemand, nextConnection);
@@ -185,8 +193,8 @@ export class Bridge<M extends BridgedMessage> {
     this.#sends.end();
     // The remote broker has these messages, and the link does not know it. The next bridge must not send them again.
     for (const id of this.#sentMessages.unreported) memory.confirmed.add(id);
-    // These queues are not fetched because of a message that this broker cannot take. The operator may have removed that
-    // message, so the next bridge tries them again.
+    // These queues are not fetched because of a message that this broker cannot take. The operator may have removed
+    // that message, so the next bridge tries them again.
     if (isRequested) memory.stopped.clear();
   }
 
@@ -196,7 +204,8 @@ export class Bridge<M extends BridgedMessage> {
     // `bound()` has the stored messages of the series. A message that the link sends again may have a new number, but
     // keeps its position in the replicated log. So the position makes the id that `memory.confirmed` recognizes.
     const stored = number === null ? undefined : store.bound()?.at(number);
-    const id = stored === undefined ? `transient ${++this.#transientCount}` : `${message.destination} ${stored.position}`;
+    const id =
+      stored === undefined ? `transient ${++this.#transientCount}` : `${message.destination} ${stored.position}`;
     const bytes = stored?.size ?? sizeOf(message);
     if (number !== null) this.#sentMessages.add(number, bytes);
     this.#sends.add({ message, id, bytes, number }, nowMs);

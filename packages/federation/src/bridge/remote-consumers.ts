@@ -47,7 +47,7 @@ const kinds = new Map<string, 'queue' | 'topic'>([
 export class RemoteConsumers {
   /** The ids of this link's own connections. Their consumers fetch messages for this broker, and do not count. */
   readonly #bridgeSessions: Pick<ReadonlySet<string>, 'has'>;
-  /** Begins the names of the link's own durable subscriptions, whose connections do not learn their ids. */
+  /** Begins the names of the link's own durable subscriptions. The ids of their connections are not known. */
   readonly #ownPrefix: string;
   /**
    * The selectors of the durable subscriptions, by topic and name. A subscription stays there when its consumer leaves,
@@ -70,18 +70,18 @@ export class RemoteConsumers {
 
   /**
    * Returns the destinations whose demand may have changed. Ignores anything that is not a consumer advisory.
-   * `advisory`: the topic that it arrived on.
+   * `advisoryTopic`: the topic that it arrived on.
    *
    * An advisory reports one of three things, which are checked in this order:
    *
-   * 1. A durable subscription was deleted. Only the name of the advisory topic says of which topic.
+   * 1. A durable subscription was deleted. The body does not name its topic, but `advisoryTopic` does.
    * 2. A consumer has gone.
    * 3. A consumer has come. It is ignored if it is the bridge's own, only browses, is already known, exceeds
    *    `consumersMax`, or reads something other than a named queue or topic.
    */
-  handleAdvisory(advisory: string, body: Uint8Array): readonly string[] {
+  handleAdvisory(advisoryTopic: string, body: Uint8Array): readonly string[] {
     const { ConsumerInfo: added, RemoveInfo: removed, RemoveSubscriptionInfo: deleted } = readAdvisory(body);
-    const topic = topicOfConsumerAdvisory(advisory);
+    const topic = topicOfConsumerAdvisory(advisoryTopic);
     if (typeof deleted?.subscriptionName === 'string' && topic !== null) {
       return this.#durables.delete(topic, deleted.subscriptionName) ? [topic] : [];
     }

@@ -16,8 +16,10 @@ export const bridgeIncarnation = 1;
  *
  * For example, a consumer of /queue/jobs appears there. `flush` grants unlimited *credit* for that queue, which allows
  * the link to send any number of its messages. It also announces a *route*: the demand, with the remote broker as its
- * path. When the consumer leaves, a queue's route is `unset`. A topic's route is set with `want` null instead, because
- * a topic's demand outlasts a route that only disappears.
+ * path. When the consumer leaves, the route is `unset`.
+ *
+ * A topic's route is not `unset`, but set with `want` null. The link takes a route that disappears for a subscriber
+ * that is out of reach, and keeps a topic's demand in that case.
  */
 export class RemoteDemandView<M> {
   /** The remote broker's id. */
@@ -28,8 +30,8 @@ export class RemoteDemandView<M> {
   readonly #announced = new Map<string, DemandRoute>();
   /** The differences from `#announced` that the next `flush` sends; null: the demand has ended. */
   readonly #changes = new Map<string, BrokerDemand | null>();
-  /** The number of stamps so far. */
-  #count = 0;
+  /** The number of calls of `#nextStamp` so far. */
+  #stampCount = 0;
   /** Nothing has been announced yet. */
   #isFirst = true;
 
@@ -83,6 +85,6 @@ export class RemoteDemandView<M> {
    * Stamps are compared by their parts, from left to right.
    */
   #nextStamp(): DemandRoute['since'] {
-    return [bridgeIncarnation, this.#openedMs, ++this.#count];
+    return [bridgeIncarnation, this.#openedMs, ++this.#stampCount];
   }
 }

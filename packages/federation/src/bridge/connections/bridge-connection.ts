@@ -13,16 +13,18 @@ import { disconnect, requestReceipt } from './client-frames.ts';
 import { RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
 
-/** Names the empty transaction whose receipt shows that ActiveMQ has survived the subscription to its advisories. */
+/** The id of a receipt that is requested right after the subscription to ActiveMQ's reports of its consumers. */
 const probe = 'advisories';
 /** An ActiveMQ that cannot load XStream closes the connection when it reads that subscription, without an ERROR. */
 const missingXStream =
   'at the subscription to its advisories; if this repeats, ActiveMQ probably lacks XStream: add `xstream.jar` and `jettison.jar` to its `lib` directory (Debian: libxstream-java, libjettison-java), and restart it';
 
 export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'activeMqReplies'> {
-  /** For the `ActiveMqReplies`, whose connections end with this object. */
+  /** For `ActiveMqReplies`, which fetches the replies to requests from an ActiveMQ on connections of its own. */
   readonly replyOptions: Pick<ActiveMqRepliesPorts, 'peer' | 'receives' | 'converts'>;
-  /** Performs the action `keepTopics`. `setRecorded` brings the result. */
+  /**
+   * Asks the replicated log to record durable subscriptions to exactly these topics. `setRecorded` brings the result.
+   */
   readonly keepTopics: (topics: readonly string[]) => void;
 }
 
@@ -30,8 +32,8 @@ export interface BridgeConnectionPorts extends Omit<RemoteConnectionPorts, 'acti
 export interface BridgeEvents {
   message(from: BridgeConnection, message: LinkMessage<ForwardedMessage>): void;
   /**
-   * The last call. It does not follow `close`. `refused` would name a message that has ended the connection, which no
-   * message can do here.
+   * The link is down. This is the last call, and is not made after `close`. A connection to a Lockstep broker can name
+   * in `refused` the message that has ended it. Here it is always null, because no message can end the link.
    */
   lost(from: BridgeConnection, reason: string, refused: null): void;
 }
@@ -48,7 +50,6 @@ export interface BridgeEvents {
  * reports of its consumers, so no message or destination can end it.
  *
  * The *link* is the part of this broker that decides what the other broker gets. It calls `send`, `flush` and `close`.
- * A *turn* is one turn of the event loop.
  */
 export class BridgeConnection {
   /** The connection with which the link came up. It has already logged in. */
@@ -58,14 +59,14 @@ export class BridgeConnection {
   readonly #bridge: Bridge<ForwardedMessage>;
   readonly #ports: RemoteConnectionPorts & Pick<BridgeConnectionPorts, 'keepTopics'>;
   readonly #events: BridgeEvents;
-  /** Causes a turn when the bridge has work that no event triggers, such as the end of a pause. */
+  /** Causes `#flushBridge` when the bridge has work that no event triggers, such as the end of a pause. */
   readonly #timer: WakeTimer;
-  /** Messages for the link. They are delivered at the end of the turn, not within the link's own calls. */
+  /** Messages for the link. `#flushBridge` delivers them, so that the link is not called within its own calls. */
   readonly #messagesForLink: LinkMessage<ForwardedMessage>[] = [];
   /** The subscription to the advisories is sent, and no frame has come since. */
   #isProbing = false;
-  /** `#turn` is scheduled for the end of this turn. */
-  #isTurnDue = false;
+  /** `#flushBridge` is scheduled for the end of this turn of the event loop. */
+  #isFlushScheduled = false;
   /** The link is closed or lost. The bridge gets no further call, and the link no further message. */
   #isOver = false;
 
@@ -86,7 +87,7 @@ export class BridgeConnection {
     });
     this.#ports = { ...ports, activeMqReplies };
     this.#events = events;
-    this.#timer = new WakeTimer(ports.clock, () => this.#scheduleTurn());
+    this.#timer = new WakeTimer(ports.clock, () => this.#scheduleFlush());
     first.listen({
       frame: (frame) => this.#handleFrame(frame),
       closed: ({ message }) => this.#lose(this.#isProbing ? `${message} ${missingXStream}` : message),
@@ -103,7 +104,7 @@ export class BridgeConnection {
     const actions: BridgeAction<ForwardedMessage>[] = [];
     this.#bridge.handleLinkMessage(message, this.#ports.clock.monotonicMs(), actions);
     this.#perform(actions);
-    this.#scheduleTurn();
+    this.#scheduleFlush();
   }
 
   /** Tells the bridge the link's durable subscriptions, after the log has changed them. */
@@ -111,7 +112,7 @@ export class BridgeConnection {
     this.#handleEvent({ type: 'recorded', subscriptions });
   }
 
-  /** Does nothing: messages are sent at the end of the turn. */
+  /** Does nothing, because `send` has already scheduled `#flushBridge`. */
   flush(): void {}
 
   close(): void {
@@ -120,18 +121,18 @@ export class BridgeConnection {
     disconnect(this.#first, this.#ports.clock);
   }
 
-  #scheduleTurn(): void {
-    if (this.#isTurnDue || this.#isOver) return;
-    this.#isTurnDue = true;
-    this.#ports.clock.atTurnEnd(() => this.#turn());
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#isOver) return;
+    this.#isFlushScheduled = true;
+    this.#ports.clock.atTurnEnd(() => this.#flushBridge());
   }
 
   /**
    * Lets the bridge do its due work, and then gives the link its messages. The link may send or close while it handles
-   * one. Its `send` schedules another `#turn`.
+   * one. Its `send` schedules another `#flushBridge`.
    */
-  #turn(): void {
-    this.#isTurnDue = false;
+  #flushBridge(): void {
+    this.#isFlushScheduled = false;
     if (this.#isOver) return;
     const nowMs = this.#ports.clock.monotonicMs();
     const actions: BridgeAction<ForwardedMessage>[] = [];
@@ -156,7 +157,7 @@ export class BridgeConnection {
     const actions: BridgeAction<ForwardedMessage>[] = [];
     this.#bridge.handleRemoteEvent(event, this.#ports.clock.monotonicMs(), actions);
     this.#perform(actions);
-    this.#scheduleTurn();
+    this.#scheduleFlush();
   }
 
   #perform(actions: readonly BridgeAction<ForwardedMessage>[]): void {
@@ -189,8 +190,8 @@ export class BridgeConnection {
       // Makes ActiveMQ write the advisories as JSON, for which it needs the library XStream.
       ['transformation', 'jms-advisory-json'],
     ]);
-    // If the SUBSCRIBE requested the receipt, ActiveMQ would start the deliveries in a second step, which does not work
-    // for a pattern.
+    // A receipt shows that ActiveMQ has accepted the subscription. It is requested separately, because ActiveMQ does
+    // not start the deliveries of a pattern properly if the SUBSCRIBE itself requests one.
     requestReceipt(this.#first, probe, probe);
     this.#isProbing = true;
   }

@@ -3,10 +3,10 @@ import { addressOfTopic, routingKeyOf, topicOfKey } from '@lockstep/kernel';
 import type { LinkedExchange } from '@lockstep/kernel';
 
 /**
- * Translates between the topics of this broker and the exchanges of a RabbitMQ that a link includes. An entry such as
- * /exchange/NAME/KEY stands for a topic or a pattern of topics here, and a message's routing key for the rest of its
- * topic's name. Each `LinkedExchange` has a valid `pattern`, which names its topics here. If patterns overlap, a
- * message is sent to the first exchange that covers its topic.
+ * Translates between the topics of this broker and the exchanges of a RabbitMQ that a link includes. The link's entry
+ * /exchange/NAME/KEY stands for a topic or a pattern of topics here, which is its `pattern`. The name of each such
+ * topic is made from the exchange's name and a routing key. If patterns overlap, a message is sent to the first
+ * exchange that covers its topic.
  */
 export class LinkedExchanges {
   readonly #byPattern: ReadonlyMap<string, LinkedExchange>;
@@ -31,8 +31,8 @@ export class LinkedExchanges {
 }
 
 /**
- * Returns the topic of a fetched message. Only the key of its `destination` counts: the message may have been published
- * to another exchange that is bound to this one.
+ * Returns the topic of a fetched message. `destination` is RabbitMQ's header, with an exchange and a routing key. Only
+ * the key is used, because the message may have been published to another exchange that is bound to the linked one.
  */
 export function topicOfFetched({ exchange }: LinkedExchange, destination: string): string {
   // A comma would make the name a list of destinations, and no name has control characters.

@@ -15,7 +15,7 @@ import type { LinkedExchanges } from './linked-exchanges.ts';
 /** Time for the remote broker to confirm DISCONNECT. It may first write all the messages that it has prefetched. */
 const disconnectTimeoutMs = 60_000;
 const disconnectReceipt = 'disconnect';
-/** Id of an empty transaction, and of its receipt. */
+/** The id of the empty transaction that `#probe` writes, and of its receipt. */
 const probeId = 'probe';
 /** Priority of the bridge's subscriptions, so that the remote broker's own consumers come first. */
 const subscriptionPriority = -5;
@@ -49,14 +49,17 @@ export class RemoteConnection {
   readonly #ports: RemoteConnectionPorts;
   readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
   readonly #translator: Translator;
-  /** The translator's suffix for the ids of subscriptions and receipts. The bridge's ids lack it. */
-  readonly #mark: string;
+  /**
+   * Appended to the ids of subscriptions and receipts on the wire. At an ActiveMQ it is random, so that the parser can
+   * tell the broker's own frames from text in a body. The bridge's ids lack it.
+   */
+  readonly #idSuffix: string;
   /** Null until the connection is open. */
   #client: ClientConnection | null = null;
-  /** Actions that wait until the connection is open, or until the translator is ready for the first of them. */
+  /** Actions that wait until the connection is open, or behind a SEND for which the translator is not ready. */
   readonly #waiting: Action[] = [];
   /** The id of the connection's durable subscription; null: it has none. */
-  #durable: string | null = null;
+  #durableId: string | null = null;
   /** The subscriptions that only browse. */
   readonly #browsers = new Set<string>();
   /** Subscriptions whose SUBSCRIBE has no reply yet. */
@@ -78,7 +81,7 @@ export class RemoteConnection {
     this.#ports = ports;
     this.#report = report;
     this.#translator = ports.dialect.createTranslator(ports);
-    this.#mark = this.#translator.mark;
+    this.#idSuffix = this.#translator.mark;
     ports.dial(clientId).then(
       (client) => this.#open(client),
       (error: unknown) => this.#lose(error instanceof Error ? error.message : String(error), 'destination'),
@@ -88,7 +91,7 @@ export class RemoteConnection {
   perform(action: Action): void {
     if (this.#isOver) return;
     const client = this.#client;
-    if (client !== null && this.#isDue(action)) this.#write(client, action);
+    if (client !== null && this.#canWrite(action)) this.#write(client, action);
     else this.#waiting.push(action);
   }
 
@@ -117,11 +120,12 @@ export class RemoteConnection {
   };
 
   /** Whether the action can be written to the open connection now. */
-  #isDue(action: Action): boolean {
+  #canWrite(action: Action): boolean {
     if (action.type === 'destroy') return true;
     const isFirst = this.#waiting.length === 0;
     if (action.type !== 'send') return isFirst;
-    // Later messages are prepared meanwhile, but only the first one ends the wait.
+    // A SEND may need preparation, such as a destination for its replies. That starts at once, even behind other
+    // waiting actions. Only the first action in line needs the callback, because `#performWaiting` retries all of them.
     const isReady = this.#translator.prepareSend(action.message, isFirst ? this.#performWaiting : doNothing);
     return isFirst && isReady;
   }
@@ -145,14 +149,14 @@ export class RemoteConnection {
         break;
       case 'unsubscribe':
         this.#browsers.delete(action.subscription);
-        client.write('UNSUBSCRIBE', [['id', action.subscription + this.#mark]]);
+        client.write('UNSUBSCRIBE', [['id', action.subscription + this.#idSuffix]]);
         break;
       case 'acknowledge':
         // STOMP 1.2 identifies the message by `id`, 1.1 by the two other headers.
         client.write('ACK', [
           ['id', action.delivery.ack],
           ['message-id', action.delivery.id],
-          ['subscription', action.delivery.subscription + this.#mark],
+          ['subscription', action.delivery.subscription + this.#idSuffix],
         ]);
         break;
       case 'read':
@@ -165,20 +169,23 @@ export class RemoteConnection {
       // The receipt ends the connection, so a paused connection must be read again.
       case 'close':
         client.resume();
-        client.write('DISCONNECT', [['receipt', disconnectReceipt + this.#mark]]);
+        client.write('DISCONNECT', [['receipt', disconnectReceipt + this.#idSuffix]]);
         this.#disconnectTimer = this.#ports.clock.setTimer(disconnectTimeoutMs, () => this.#lose('closed', 'unknown'));
         break;
     }
   }
 
-  /** Makes the remote broker send a frame, which shows the parser where the previous one has ended. */
+  /**
+   * Makes the remote broker send a RECEIPT. ActiveMQ's parser asks for one if it cannot be sure where a message's body
+   * ends until another frame follows.
+   */
   #probe(client: ClientConnection): void {
-    if (!this.#isOver && this.#disconnectTimer === null) requestReceipt(client, probeId, probeId + this.#mark);
+    if (!this.#isOver && this.#disconnectTimer === null) requestReceipt(client, probeId, probeId + this.#idSuffix);
   }
 
-  /** Returns the header's id without the mark; empty: the header is absent. */
+  /** Returns the header's id without `#idSuffix`; empty: the header is absent. */
   #idIn(frame: Frame, header: 'subscription' | 'receipt-id'): string {
-    return frame.header(header)?.replace(this.#mark, '') ?? '';
+    return frame.header(header)?.replace(this.#idSuffix, '') ?? '';
   }
 
   #handleFrame(frame: Frame): void {
@@ -201,14 +208,15 @@ export class RemoteConnection {
     const reason = toClientError(frame).message;
     // It answers a SUBSCRIBE, so only that subscription fails.
     if (this.#unconfirmed.delete(id)) return this.#report({ type: 'refused', subscription: id, reason });
-    // Nobody can ever get this reply, so it counts as sent.
+    // The SEND was a reply to a request, and its temporary destination is gone. No retry can help: it counts as sent.
     if (dialect.isRequesterGone(frame)) {
       if (id !== '') this.#report({ type: 'receipt', connection: this.#id, id });
       return;
     }
-    // A durable subscription is alone on its connection, so an error before its receipt must be about it.
-    if (!dialect.namesReceiptInErrors && this.#durable !== null && this.#unconfirmed.has(this.#durable))
-      this.#report({ type: 'refused', subscription: this.#durable, reason });
+    // Some products do not say which frame an ERROR answers. A durable subscription is alone on its connection, so an
+    // ERROR before its receipt must be about it.
+    if (!dialect.namesReceiptInErrors && this.#durableId !== null && this.#unconfirmed.has(this.#durableId))
+      this.#report({ type: 'refused', subscription: this.#durableId, reason });
     this.#lose(reason, this.#translator.learnFromError(reason));
   }
 
@@ -281,7 +289,7 @@ export class RemoteConnection {
     const exchange = this.#ports.exchanges.find(destination);
     if (exchange !== undefined) this.#exchanges.set(id, exchange);
     const headers: HeaderList[number][] = [
-      ['id', id + this.#mark],
+      ['id', id + this.#idSuffix],
       ['destination', exchange?.address ?? this.#translator.addressOf(destination)],
       ['ack', acknowledges ? 'client-individual' : 'auto'],
       ['activemq.prefetchSize', String(prefetch)],
@@ -293,17 +301,18 @@ export class RemoteConnection {
     if (converts) headers.push(['transformation', 'jms-json']);
     if (durableName !== undefined) {
       headers.push(...this.#ports.dialect.durableHeaders(durableName));
-      this.#durable = id;
+      this.#durableId = id;
     }
     if (browses === true) {
       headers.push(['browser', 'true']);
       this.#browsers.add(id);
     }
-    // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
-    // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
-    // so it requests no receipt, unless it is durable: the bridge must learn whether that is allowed.
-    if (durableName !== undefined || (!hasWildcard(destination) && browses !== true)) {
-      headers.push(['receipt', id + this.#mark]);
+    // ActiveMQ reports a missing permission only if the SUBSCRIBE requests a receipt. But a receipt harms a queue
+    // pattern: ActiveMQ then starts the deliveries in a second step, which works only for a queue of exactly the
+    // subscribed name. A durable subscription always requests one, because the bridge must learn whether it is allowed.
+    const needsReceipt = durableName !== undefined || (!hasWildcard(destination) && browses !== true);
+    if (needsReceipt) {
+      headers.push(['receipt', id + this.#idSuffix]);
       this.#unconfirmed.add(id);
     }
     client.write('SUBSCRIBE', headers);

@@ -21,17 +21,18 @@ interface DeletionPorts<Link> {
 
 /**
  * Deletes a link's durable subscription at another product. It can be at every address of the link's URI, so each is
- * tried, except those in `before`.
+ * tried, except those in `goneBefore`, where an earlier attempt has succeeded.
  */
 export async function deleteSubscription<Link extends BridgeSettings>(
   link: Link,
   subscription: KeptSubscription,
-  before: Deletion['goneAt'],
+  goneBefore: Deletion['goneAt'],
   { dial, clock }: DeletionPorts<Link>,
 ): Promise<Deletion> {
-  const goneAt = [...before];
+  const goneAt = [...goneBefore];
+  // The last error with which a broker has answered, and the last error of an address that could not be reached.
   let refusal: string | null = null;
-  let failure: string | null = null;
+  let unreachable: string | null = null;
   for (const broker of parseBrokerUri(link.uri).brokers) {
     const address = formatAddress(broker.address);
     if (goneAt.includes(address)) continue;
@@ -42,10 +43,10 @@ export async function deleteSubscription<Link extends BridgeSettings>(
     } catch (error) {
       const { message, cause } = error as Error;
       if (cause instanceof StompClientError && cause.code === 'refused') refusal = message;
-      else failure = message;
+      else unreachable = message;
     }
   }
-  return { goneAt, error: refusal ?? failure, isRefused: refusal !== null };
+  return { goneAt, error: refusal ?? unreachable, isRefused: refusal !== null };
 }
 
 /** Deletes the subscription at one broker, and ends the connection. Resolves with the error; null: it is gone. */

@@ -101,8 +101,8 @@ export class DurableTopics {
 
   /**
    * Returns the topics and patterns that need a durable subscription. `wanted`: those that durable subscribers here
-   * want. `mayStay`: whether an existing subscription is still of use. A useful one stays even if a newer pattern covers
-   * its topic, because its backlog has messages that the pattern's subscription has dropped.
+   * want. `mayStay`: whether an existing subscription is still of use. A useful one stays even if a newer pattern
+   * covers its topic, because its backlog has messages that the pattern's subscription has dropped.
    */
   plan(wanted: readonly string[], mayStay: (topic: string) => boolean): readonly string[] {
     for (const topic of this.#durables.keys()) if (!mayStay(topic)) this.#durables.delete(topic);

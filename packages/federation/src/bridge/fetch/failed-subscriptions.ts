@@ -1,4 +1,4 @@
-const pauseMs = 1000;
+const firstPauseMs = 1000;
 const pauseMsMax = 30_000;
 /**
  * The bridge subscribes again when a destination's pause ends. If no new failure follows within this time, the
@@ -26,7 +26,7 @@ export class FailedSubscriptions {
       before.reason = reason;
       return;
     }
-    const ms = Math.max(pauseMs, Math.min((before?.pauseMs ?? 0) * 2, pauseMsMax));
+    const ms = Math.max(firstPauseMs, Math.min((before?.pauseMs ?? 0) * 2, pauseMsMax));
     this.#failures.set(destination, { pauseMs: ms, untilMs: nowMs + ms, failedMs: nowMs, reason });
   }
 
@@ -39,9 +39,9 @@ export class FailedSubscriptions {
   }
 
   /**
-   * Forgets old failures. Returns when the next pause ends, or the next failure is old; Infinity: there is none. A
-   * failure is kept for at least `pauseMsMax`, even if `list` omits it, so that another one within that time doubles
-   * the pause.
+   * Forgets old failures. A failure is kept for at least `pauseMsMax`, so that a further failure within that time
+   * doubles the pause. Returns when to call this again: when a pause ends or a failure can be forgotten; Infinity:
+   * never.
    */
   review(nowMs: number): number {
     let nextMs = Infinity;

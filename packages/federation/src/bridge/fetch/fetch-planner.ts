@@ -16,8 +16,8 @@ type Plan = ReadonlyMap<string, WantedSubscription>;
  * destinations that the consumers of this broker, and of those behind it, want.
  *
  * For example, a worker here takes /queue/jobs, and a durable subscriber /topic/news. The queue gets an *ordinary*
- * subscription. The topic needs a *durable* one, so `planDurable` asks for a record in the log, and lists the
- * subscription once that record is committed.
+ * (non-durable) subscription. The topic needs a durable one, which must first be recorded in the replicated log. So
+ * `planDurable` asks for that record, and lists the subscription once the record is committed.
  *
  * Invariant: no durable subscription is given up before the link has announced all demand.
  */
@@ -26,7 +26,7 @@ export class FetchPlanner<M> {
   readonly #localDemand: LocalDemandView;
   /** Knows the recorded subscriptions, and which topics they serve. */
   readonly #durableTopics: DurableTopics;
-  /** The names and patterns of the queues whose subscriptions must not convert. */
+  /** The names and patterns of the queues for which `stopConverting` was called. */
   readonly #unconverted = new Set<string>();
   /** The names and patterns in the last result of `planOrdinary`. */
   #ordinaryNames: ReadonlySet<string> = new Set();
@@ -64,7 +64,8 @@ export class FetchPlanner<M> {
     const canKeep = (topic: string): boolean =>
       dialect.hasDurableSubscriptions && isTopicDemand(topic) && !exchanges.includes(topic);
     const wanted = this.#namesFor(this.#localDemand.durableTopics).filter(canKeep);
-    // A subscription stays for any subscriber, who would otherwise miss its backlog.
+    // An existing subscription stays while the topic has any subscriber here, even a non-durable one, which would
+    // otherwise miss the backlog. `creditFor` is above 0 if there is one, and `#namesFor` applies the link's settings.
     const mayStay = (topic: string): boolean =>
       canKeep(topic) && this.#localDemand.creditFor(topic) > 0 && this.#namesFor([topic]).includes(topic);
     const topics = this.#durableTopics.plan(wanted, mayStay);
@@ -79,12 +80,14 @@ export class FetchPlanner<M> {
 
   /**
    * Returns the subscriptions that are not durable. Call `planDurable` first. A queue's prefetch does not exceed what
-   * its consumers take at a time. A drained queue replaces a subscription of the same name.
+   * its consumers take at a time. The queues of `drains` are fetched completely, whatever the consumers want.
    */
   planOrdinary(nowMs: number): Plan {
     const { prefetch, dialect, drains, reportsConsumers } = this.#options;
     const plan = new Map<string, WantedSubscription>();
     const names = this.#namesFor([...this.#localDemand.destinations]);
+    // Only an ActiveMQ reports its consumers. It gets patterns, and a name within a pattern needs no subscription of
+    // its own. It may get thousands of subscriptions, so they share connections.
     for (const name of reportsConsumers ? removeCovered(names) : names) {
       const isTopic = isTopicDemand(name);
       if (isTopic && !this.#durableTopics.needsOrdinary(name, this.#ordinaryNames.has(name), nowMs)) continue;
@@ -102,14 +105,18 @@ export class FetchPlanner<M> {
     return plan;
   }
 
-  /** A broker that reports its consumers can convert, because ActiveMQ needs the same library for both. */
+  /**
+   * Whether to ask for map and object messages as JSON. ActiveMQ needs the library XStream both for that and to report
+   * its consumers, so a broker that reports can convert.
+   */
   #converts(name: string): boolean {
     return this.#options.reportsConsumers && !isTopicDemand(name) && !this.#unconverted.has(name);
   }
 
   /**
-   * The names and patterns that serve this demand. At a broker that reports its consumers, these are its parts that
-   * pass the filter. At any other, they are the listed ones that it overlaps.
+   * The names and patterns to subscribe to for this demand. If the remote broker reports its consumers, these are the
+   * parts of the demand that the link's filter admits. Otherwise they are the destinations that the link's
+   * configuration lists, as far as the demand overlaps them.
    */
   #namesFor(demand: readonly string[]): readonly string[] {
     const { fetches, listed, filter, reportsConsumers } = this.#options;

@@ -20,7 +20,8 @@ interface Transfer<M> {
 
 /**
  * Gives the messages that a bridge has fetched from another product to the link, as a Lockstep broker would send them:
- * with the consecutive numbers of a *series*. Each connection has a new series.
+ * with the consecutive numbers of a *series*. The *link* is the part of this broker that stores them, and answers each
+ * number. A new series starts each time the link comes up.
  *
  * For example, two messages get the numbers 1 and 2. The link answers "up to 2, and 2 is refused". `handleTaken`
  * returns both outcomes, and the caller acknowledges the first message at the remote broker.
@@ -34,7 +35,7 @@ export class FetchedMessages<M> {
    */
   #series: SeriesId;
   #isOpen = false;
-  /** The link has answered the numbers up to this one. A transfer reports it as `settled`. */
+  /** The link has answered the numbers up to this one. Each `handOver` repeats it as `settled`. */
   #answered = 0;
   /** The highest number that a message has got. */
   #last = 0;
@@ -68,18 +69,16 @@ export class FetchedMessages<M> {
   /**
    * Handles the link's report of how much of the series is committed. The link sends it in reply to `begin`, and when a
    * transfer was lost. Sends all later transfers again, and returns the results that the report contains.
-   *
-   * The report may name another series. If that is a later one, this series takes a still later time and begins again.
-   * A report of an earlier one is ignored. Neither has results.
    */
   handleSeriesProgress(progress: SeriesProgress, out: BridgeAction<M>[]): readonly TransferOutcome<M>[] {
     const order = compareSeries(progress.id, this.#series);
     if (order > 0) {
-      // Series are ordered by `opened`, and the link accepts only the latest. An earlier connection has a later time
-      // than this one, because the clock was set back.
+      // The link knows a series with a later `opened`, so the clock was set back since. The link accepts only the
+      // latest series, so this one takes a still later time, and begins again.
       this.#series = { ...this.#series, opened: progress.id.opened + 1 };
       this.begin(out);
     }
+    // A report about another series has no results for this one.
     if (order !== 0) return [];
     const outcomes = this.handleTaken(progress.received, progress.refused);
     this.#isOpen = true;

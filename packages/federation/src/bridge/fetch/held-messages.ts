@@ -191,7 +191,8 @@ export class HeldMessages<M extends BridgedMessage> {
         batch = { free: this.#store.countFree(destination), bytes: 0, isBlocked: !this.#hasRoom(delivery, nowMs) };
         batches.set(destination, batch);
       } else
-        batch.isBlocked ||= batch.free <= 0 || this.#store.refusalOf(destination, batch.bytes + delivery.bytes) !== null;
+        batch.isBlocked ||=
+          batch.free <= 0 || this.#store.refusalOf(destination, batch.bytes + delivery.bytes) !== null;
       batch.isBlocked ||= !send(delivery);
       if (batch.isBlocked) this.#waiting.push(delivery);
       else {
@@ -220,7 +221,9 @@ export class HeldMessages<M extends BridgedMessage> {
     return false;
   }
 
-  /** Counts a message that is too large. A queue keeps it at the remote broker. A topic would not, so it is given up. */
+  /**
+   * Counts a message that is too large. A queue keeps it at the remote broker. A topic would not, so it is given up.
+   */
   #noteTooLarge(delivery: RemoteDelivery<M>, cause: string, nowMs: number): AckDecision {
     const { destination } = delivery.message;
     const count = (this.#tooLarge.get(destination)?.count ?? 0) + 1;

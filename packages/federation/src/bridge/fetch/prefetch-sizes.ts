@@ -72,7 +72,9 @@ export class PrefetchSizes {
     return !this.#mayLimitDeliveries && wantedNow >= wanted.prefetch * 2;
   }
 
-  /** Notes a larger prefetch for a queue's next subscription, if one is due. True: the caller renews the subscription. */
+  /**
+   * Notes a larger prefetch for a queue's next subscription, if one is due. True: the caller renews the subscription.
+   */
   tryRaise(use: PrefetchUse): boolean {
     const { destination, prefetch, wanted, held } = use;
     const prefetchMax = this.#mayLimitDeliveries ? wanted.prefetch : skippedPlacesMax;
@@ -113,7 +115,9 @@ export class PrefetchSizes {
   }
 }
 
-/** How many messages of the subscription's average size fit into a connection's memory limit; Infinity: none has come. */
+/**
+ * How many messages of the subscription's average size fit into a connection's memory limit; Infinity: none has come.
+ */
 function fittingCount({ received }: PrefetchUse): number {
   return received.bytes === 0 ? Infinity : Math.ceil((heldBytesMax.connection * received.messages) / received.bytes);
 }

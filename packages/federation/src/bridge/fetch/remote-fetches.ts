@@ -25,10 +25,12 @@ import { RemoteSubscriptions } from './remote-subscriptions.ts';
 import { TopicNumbers } from './topic-numbers.ts';
 
 /**
- * An ordinary subscription continues this long beside its durable successor, so that the messages on their way arrive.
- * That needs stable message ids, by which the bridge drops the second copies.
+ * A non-durable subscription continues this long beside the durable one that replaces it, so that the messages on their
+ * way arrive. Both then deliver some messages, so the overlap needs stable message ids to drop the duplicates.
  */
 const overlapMs = 1000;
+/** A time that has always passed. */
+const atOnce = 0;
 
 type FetchMessage<M> = Extract<
   LinkMessage<M>,
@@ -50,15 +52,16 @@ type FetchEvent<M> = Exclude<RemoteEvent<M>, { type: 'opened' | 'advisory' }>;
  * Invariant: a queue's message is acknowledged only after this broker has stored it, so a failure at any step makes
  * the remote broker deliver it again. If its id is stable, the second delivery is recognized and not stored.
  *
- * Only a subscription that *converts* gets the bodies of an ActiveMQ's map and object messages, and ActiveMQ ends its
- * connection at an object whose class it does not trust. So a queue's subscription converts until its connection fails.
- * From then on, `QueueBrowser` gets each missing body.
+ * ActiveMQ delivers JMS map and object messages without their bodies, unless the subscription asks it to *convert* them
+ * to JSON. But if an object is *unconvertible*, because ActiveMQ does not trust its class, ActiveMQ ends the
+ * connection. So a queue's subscription converts only until its connection fails. From then on, `QueueBrowser` gets
+ * each missing body separately.
  */
 export class RemoteFetches<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
   readonly #localDemand: LocalDemandView;
   readonly #fetchedMessages: FetchedMessages<M>;
-  /** The subscriptions that are not durable, and the durable ones. A topic can have one of each for a while. */
+  /** The non-durable (*ordinary*) subscriptions, and the durable ones. A topic can have one of each for a while. */
   readonly #ordinary: RemoteSubscriptions<M>;
   readonly #durable: RemoteSubscriptions<M>;
   readonly #durableTopics: DurableTopics;
@@ -67,13 +70,16 @@ export class RemoteFetches<M extends BridgedMessage> {
   readonly #incidents = new FetchIncidents();
   /** How many queue messages the link allows the bridge to give it. */
   readonly #credit = new LinkCredit();
-  /** Passes the queues of `drains`, whose messages need no credit; null: there are none. */
+  /** Matches the *drained* queues, which are fetched without demand or credit; null: there are none. */
   readonly #drained: LinkFilter | null;
   readonly #topicNumbers: TopicNumbers;
-  /** The transferred topic messages that have stable ids, each with its `#sourceOf`. Subscriptions can overlap. */
+  /**
+   * Finds the duplicates that overlapping topic subscriptions deliver. By `idOf` a transferred message: the
+   * subscription that has brought it (`#sourceOf`). Empty unless message ids are stable.
+   */
   readonly #topicTransfers = new RecentMap<string, string>(recentIdsMax);
   /** When `flush` must work out the wanted subscriptions again. */
-  #updateMs = 0;
+  #replanMs = atOnce;
 
   constructor(options: BridgeOptions<M>, localDemand: LocalDemandView, nextConnection: () => number) {
     const { peer, link, dialect, openedMs, drains, memory, store, recorded } = options;
@@ -96,7 +102,7 @@ export class RemoteFetches<M extends BridgedMessage> {
       },
     };
     this.#ordinary = new RemoteSubscriptions({ ...common, idPrefix: 'fetch-', memory });
-    // The memory is about queues, so that of the durable subscriptions stays empty.
+    // `memory` is only about queues. Durable subscriptions are to topics, so they get empty maps.
     const noQueues = { full: new Map(), prefetch: new Map(), stopped: new Map() };
     this.#durable = new RemoteSubscriptions({ ...common, idPrefix: 'durable-', memory: noQueues });
   }
@@ -111,7 +117,7 @@ export class RemoteFetches<M extends BridgedMessage> {
   nextMs(nowMs: number): number {
     if (!this.#fetchedMessages.isOpen) return Infinity;
     const parts = [this.#ordinary, this.#durable, this.#browser];
-    return Math.min(Math.max(this.#updateMs, nowMs + 1), ...parts.map((part) => part.nextMs(nowMs)));
+    return Math.min(Math.max(this.#replanMs, nowMs + 1), ...parts.map((part) => part.nextMs(nowMs)));
   }
 
   obstacles(nowMs: number): readonly BridgeObstacle[] {
@@ -130,8 +136,9 @@ export class RemoteFetches<M extends BridgedMessage> {
         if (this.receives) this.#fetchedMessages.begin(out);
         break;
       case 'demand':
-        this.#updateMs = 0;
+        this.#replanMs = atOnce;
         break;
+      // Credit is counted by *credit key*: the name or pattern of queues for which there is demand.
       case 'grant':
         for (const [creditKey, limit] of message.limits) this.#credit.grant(creditKey, limit);
         break;
@@ -163,24 +170,25 @@ export class RemoteFetches<M extends BridgedMessage> {
       case 'noReplyAddress':
         this.#incidents.noteReplyFailure(event.reason, nowMs);
         break;
+      // The replicated log has committed a change to the link's list of durable subscriptions.
       case 'recorded':
         this.#durableTopics.setRecorded(event.subscriptions);
         this.#planner.repeatKeepTopics();
-        this.#updateMs = 0;
+        this.#replanMs = atOnce;
         break;
       // The receipt of a SUBSCRIBE has the subscription's id.
       case 'receipt': {
         const topic = this.#durable.findOpen(event.id)?.destination;
         if (topic === undefined) break;
         this.#durableTopics.handleConfirmed(topic, nowMs);
-        this.#updateMs = 0;
+        this.#replanMs = atOnce;
         break;
       }
       case 'refused': {
         const topic = this.#durable.findOpen(event.subscription)?.destination;
         if (topic !== undefined) this.#durableTopics.handleRefused(topic, event.reason);
         this.#subscriptionsOf(event.subscription).handleRefused(event.subscription, event.reason, nowMs);
-        this.#updateMs = 0;
+        this.#replanMs = atOnce;
         break;
       }
       case 'closed':
@@ -191,8 +199,8 @@ export class RemoteFetches<M extends BridgedMessage> {
 
   /** Updates the subscriptions, and gives the link the messages that it can take. */
   flush(nowMs: number, out: BridgeAction<M>[]): void {
-    if (nowMs >= this.#updateMs) this.#update(nowMs, out);
-    // The bridge subscribes only after the link has accepted the series of the fetched messages.
+    if (nowMs >= this.#replanMs) this.#replan(nowMs, out);
+    // The bridge subscribes only after the link has replied to `begin`, and so is ready for numbered messages.
     if (!this.#fetchedMessages.isOpen) return;
     const isOpen = (id: string): boolean => this.#ordinary.findOpen(id) !== undefined;
     for (const { delivery, isUnconvertible } of this.#browser.release(isOpen, nowMs, out))
@@ -202,7 +210,8 @@ export class RemoteFetches<M extends BridgedMessage> {
   }
 
   /**
-   * The queue's consumers at ActiveMQ have changed. They rank above the link, and may take its unconvertible objects.
+   * Returns the queue's unconvertible messages to ActiveMQ. It then offers them to its own consumers, which have a
+   * higher priority than the bridge.
    */
   giveBackUnconvertible(queue: string, nowMs: number): void {
     this.#ordinary.giveBackUnconvertible(queue, nowMs);
@@ -217,12 +226,12 @@ export class RemoteFetches<M extends BridgedMessage> {
     return this.#durable.has(id) ? this.#durable : this.#ordinary;
   }
 
-  /** Sets the wanted subscriptions. */
-  #update(nowMs: number, out: BridgeAction<M>[]): void {
+  /** Works out the wanted subscriptions. */
+  #replan(nowMs: number, out: BridgeAction<M>[]): void {
     const durable = this.#planner.planDurable(out);
     if (durable !== null) this.#durable.setWanted(durable);
     this.#ordinary.setWanted(this.#planner.planOrdinary(nowMs));
-    this.#updateMs = this.#durableTopics.nextMs(nowMs);
+    this.#replanMs = this.#durableTopics.nextMs(nowMs);
   }
 
   /**
@@ -232,13 +241,13 @@ export class RemoteFetches<M extends BridgedMessage> {
   #handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
     this.#browser.handleClosed(connection, fault, nowMs);
     const { dialect } = this.#options;
-    const mayBeObject = dialect.closesAtUnconvertible && fault === 'unknown';
-    const queues = mayBeObject ? this.#ordinary.openOn(connection).filter(({ converts }) => converts) : [];
-    for (const { destination } of queues) this.#planner.stopConverting(destination);
+    const mayBeUnconvertible = dialect.closesAtUnconvertible && fault === 'unknown';
+    const converting = mayBeUnconvertible ? this.#ordinary.openOn(connection).filter(({ converts }) => converts) : [];
+    for (const { destination } of converting) this.#planner.stopConverting(destination);
     const isRefusal = fault === 'destination' && dialect.isDurableRefusal(reason);
     const refused = isRefusal ? this.#durable.openOn(connection) : [];
     for (const { destination } of refused) this.#durableTopics.handleRefused(destination, reason);
-    if (queues.length + refused.length > 0) this.#updateMs = 0;
+    if (converting.length > 0 || refused.length > 0) this.#replanMs = atOnce;
     this.#ordinary.handleClosed(connection, reason, fault, nowMs);
     this.#durable.handleClosed(connection, reason, fault, nowMs);
   }
@@ -247,12 +256,12 @@ export class RemoteFetches<M extends BridgedMessage> {
   #handleMessage(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const id = delivery.subscription;
     const subscription = this.#subscriptionsOf(id).findOpen(id);
-    // If it is not the browser's either, the bridge has ended the subscription, and the remote broker takes the message
-    // back.
+    // The message is for the browser, or for a subscription that has ended. The browser ignores the latter, which stays
+    // unacknowledged at the remote broker.
     if (subscription === undefined) return this.#browser.handleAnswer(id, delivery, out);
     const { converts, destination: subscribed } = subscription;
     const isBrowsed = !converts && this.#planner.hasStoppedConverting(subscribed);
-    // A message with a false destination cannot be found, and its sender must not choose where the browser looks.
+    // The browser gets only a checked destination, so that a sender cannot choose the queue in which it looks.
     const queue = isBrowsed ? this.#findDestination(subscribed, delivery) : null;
     const waits =
       queue !== null && this.#browser.hold({ ...delivery, message: { ...delivery.message, destination: queue } });
@@ -260,9 +269,9 @@ export class RemoteFetches<M extends BridgedMessage> {
   }
 
   /**
-   * Returns the destination from which a subscription's message has come; null: its `destination` header can't be true.
-   * That header counts only for a pattern. RabbitMQ writes the publisher's exchange and routing key there, and ActiveMQ
-   * lets a sender's property replace it.
+   * Returns the destination from which a message has come. For a subscription to a name, it is that name, because the
+   * `destination` header is unreliable: RabbitMQ writes the publisher's exchange and routing key there, and ActiveMQ
+   * lets a sender's property replace it. For a pattern, only the header can tell. Null: the header can't be true.
    */
   #findDestination(subscribed: string, { message: { destination } }: RemoteDelivery<M>): string | null {
     if (!hasWildcard(subscribed) || destination === subscribed) return subscribed;
@@ -273,9 +282,9 @@ export class RemoteFetches<M extends BridgedMessage> {
    * Handles a message of an open subscription. `isUnconvertible`: it lacks a body, and none was found. The first case
    * that applies decides:
    *
-   * 1. Its destination can't be true: the message is reported as an obstacle, and not stored.
-   * 2. The subscription `defers` it, because it has already got that message from another queue of its pattern, or has
-   *    deferred an earlier one of this queue. The next subscription gets the message.
+   * 1. Its destination is unknown: the message is reported to operators, and not stored.
+   * 2. The subscription `defers` it to the next subscription. ActiveMQ accepts only one ACK per subscription for a
+   *    message that is in several queues of a pattern.
    * 3. It is an unwanted message of a topic, or is already stored: it is only acknowledged.
    * 4. It is unconvertible: it stays at the remote broker.
    * 5. Otherwise the subscription holds it until `#transfer` gives it to the link.
@@ -290,8 +299,8 @@ export class RemoteFetches<M extends BridgedMessage> {
     const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
     if (subscriptions.defers(delivery)) return;
     const isTopic = isTopicDemand(destination);
-    // A topic's message is unwanted if it has passed this broker before, if no broker outside its path wants it, or if
-    // another subscription brings it.
+    // `path` lists the brokers that the message has passed. A topic's message is unwanted if it has been here before,
+    // if no broker outside its path wants it, or if another subscription brings it.
     const isUnwanted =
       isTopic &&
       (path.includes(broker) ||
@@ -307,7 +316,7 @@ export class RemoteFetches<M extends BridgedMessage> {
     return this.#localDemand.brokersFor(message.destination).filter((broker) => !message.path.includes(broker));
   }
 
-  /** A durable subscription remains the same source when it is renewed. */
+  /** Names the message's subscription. A durable one goes by its durable name, which outlasts its ids. */
   #sourceOf({ subscription }: RemoteDelivery<M>): string {
     return this.#durable.findOpen(subscription)?.durableName ?? subscription;
   }
@@ -317,8 +326,8 @@ export class RemoteFetches<M extends BridgedMessage> {
    * if there is none.
    */
   #transfer(delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]): boolean {
-    // `memory.stored` lacks what an earlier master has stored, and what was stored as the link went down. The log
-    // recognizes these messages by their `fetchedId`.
+    // `#receive` recognizes a redelivery by `memory.stored`. But that lacks the messages that an earlier master has
+    // stored, or that were stored as the link went down. So this broker also checks the `fetchedId` when it stores one.
     const hasId = this.#mayComeAgain(delivery) && this.#options.dialect.isUniqueId(delivery.id);
     const message = hasId ? { ...delivery.message, fetchedId: delivery.digest } : delivery.message;
     const { destination } = message;
@@ -359,7 +368,7 @@ export class RemoteFetches<M extends BridgedMessage> {
     return !isTopicDemand(message.destination) || this.#durable.has(subscription);
   }
 
-  /** A reply travels like a topic's message, addressed to the broker that its destination names. */
+  /** A reply to a request travels like a topic's message, to the broker that has its temporary destination. */
   #transferReply(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
     const { peer, broker } = this.#options;
     const { message } = delivery;

@@ -321,7 +321,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     // The bridge stops reading a connection that holds too many bytes, which stops all destinations on that connection.
     // To resume reading soon, the held messages go to the link without waiting for credit. A message whose deliveries
     // the remote broker counts (`isCounted`) does not wait either, because each further delivery might be its last.
-    const isUrgent = this.#connections.isUnread(connection) || held.memoryBytes > heldBytesMax.connection;
+    const isUrgent = this.#connections.isPaused(connection) || held.memoryBytes > heldBytesMax.connection;
     // Subscriptions to topics can overlap, so another one may have transferred the same message.
     if (isTopic && dialect.hasStableIds)
       for (const delivery of held.discard(isDuplicate)) this.acknowledge(delivery, out);
@@ -333,8 +333,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   /**
-   * Whether to renew the subscription because a queue has been full for `sharedFullMs`, and holds up the other queues of
-   * its pattern or connection. Never at a broker that may limit deliveries: a renewal adds one to each held message.
+   * Whether to renew the subscription because a queue has been full for `sharedFullMs`, and holds up the other queues
+   * of its pattern or connection. Never at a broker that may limit deliveries: a renewal adds one to each held message.
    */
   #blocksOthers({ destination, wanted, held }: Subscription<M>, nowMs: number): boolean {
     if (this.#options.dialect.mayLimitDeliveries) return false;

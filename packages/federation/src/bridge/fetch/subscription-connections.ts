@@ -2,16 +2,18 @@ import type { BridgeAction } from '../bridge-types.ts';
 
 const mebibyte = 1024 * 1024;
 /**
- * The bridge stops reading a connection whose held messages exceed `connection` bytes. While all connections together
- * hold more than `all`, it stops reading each one that holds any message.
+ * Limits for the *held* messages, which are fetched and not yet stored. The bridge stops reading a connection that
+ * holds more than `connection` bytes. While all together hold more than `all`, it stops reading each that holds any.
  */
 export const heldBytesMax: { readonly connection: number; readonly all: number } = {
   connection: 16 * mebibyte,
   all: 64 * mebibyte,
 };
-/** The limit of `#groups`. */
-const groupsMax = 32;
-/** ActiveMQ keeps the unacknowledged messages of ended subscriptions in memory until their connection ends. */
+/** The limit of `#spread`. */
+const spreadMax = 32;
+/**
+ * ActiveMQ keeps ended subscriptions' unacknowledged messages in memory until the connection ends. This is the limit.
+ */
 const returnedBytesMax = 64 * mebibyte;
 
 /**
@@ -19,8 +21,8 @@ const returnedBytesMax = 64 * mebibyte;
  * only a number here: the first action with a new number opens it.
  *
  * Subscriptions with the same *key* use the same connection, one after the other or at the same time. That needs a
- * broker that returns a subscription's messages at UNSUBSCRIBE. At any other broker, each subscription gets a new
- * connection.
+ * broker that puts unacknowledged messages back into their queue at UNSUBSCRIBE (`returnsOnUnsubscribe`). Other brokers
+ * do so only when the connection ends, so there each subscription gets a new connection.
  *
  * Invariant: no further subscription gets a connection that has ended or is *retired*. A connection is retired when
  * its ended subscriptions take too much of the remote broker's memory, which only closing it frees.
@@ -34,11 +36,11 @@ export class SubscriptionConnections<M> {
    * The number of connections over which the shared subscriptions of one kind are spread. It doubles whenever a shared
    * connection fails, so that the subscription that causes the failures affects ever fewer others.
    */
-  #groups = 1;
+  #spread = 1;
   /** By connection: an estimate of the memory that the remote broker still uses for ended subscriptions. */
   readonly #returnedBytes = new Map<number, number>();
   /** The connections that the bridge has stopped reading, because they hold too many bytes. */
-  #unread = new Set<number>();
+  #paused = new Set<number>();
 
   /** `nextConnection` returns a number that no connection has had. */
   constructor(returnsOnUnsubscribe: boolean, nextConnection: () => number) {
@@ -48,7 +50,7 @@ export class SubscriptionConnections<M> {
 
   /** The key for a subscription that may share a connection with others of its kind. `index` spreads them. */
   sharedKey(kind: string, index: number): string {
-    return `${kind} ${index % this.#groups}`;
+    return `${kind} ${index % this.#spread}`;
   }
 
   /** Returns the connection for a new subscription. */
@@ -69,8 +71,8 @@ export class SubscriptionConnections<M> {
     return (this.#returnedBytes.get(connection) ?? 0) > returnedBytesMax;
   }
 
-  isUnread(connection: number): boolean {
-    return this.#unread.has(connection);
+  isPaused(connection: number): boolean {
+    return this.#paused.has(connection);
   }
 
   /** Stops and resumes the reading of connections by `heldBytesMax`. `held`: the bytes that each one holds. */
@@ -78,16 +80,16 @@ export class SubscriptionConnections<M> {
     let all = 0;
     for (const bytes of held.values()) all += bytes;
     const bytesMax = all > heldBytesMax.all ? 0 : heldBytesMax.connection;
-    const unread = new Set([...held].filter(([, bytes]) => bytes > bytesMax).map(([connection]) => connection));
-    for (const connection of new Set([...unread, ...this.#unread]))
-      if (unread.has(connection) !== this.#unread.has(connection))
-        out.push({ type: 'read', connection, isReading: !unread.has(connection) });
-    this.#unread = unread;
+    const paused = new Set([...held].filter(([, bytes]) => bytes > bytesMax).map(([connection]) => connection));
+    for (const connection of new Set([...paused, ...this.#paused]))
+      if (paused.has(connection) !== this.#paused.has(connection))
+        out.push({ type: 'read', connection, isReading: !paused.has(connection) });
+    this.#paused = paused;
   }
 
-  /** Closes a connection that has no key. The action `close` also makes it read again. */
+  /** Closes a connection, which must not be in `#byKey`. The action `close` also makes it read again. */
   close(connection: number, out: BridgeAction<M>[]): void {
-    this.#unread.delete(connection);
+    this.#paused.delete(connection);
     out.push({ type: 'close', connection });
   }
 
@@ -100,11 +102,13 @@ export class SubscriptionConnections<M> {
     }
   }
 
-  /** The connection has ended with this many subscriptions. Unless it was retired, that is a failure. */
-  handleClosed(connection: number, subscriptions: number): void {
-    if (subscriptions > 1 && !this.isRetired(connection)) this.#groups = Math.min(this.#groups * 2, groupsMax);
+  /** `subscriptionCount`: how many subscriptions the connection had when it ended. */
+  handleClosed(connection: number, subscriptionCount: number): void {
+    // A retired connection is closed on purpose.
+    const isSharedFailure = subscriptionCount > 1 && !this.isRetired(connection);
+    if (isSharedFailure) this.#spread = Math.min(this.#spread * 2, spreadMax);
     this.#forget(connection);
-    this.#unread.delete(connection);
+    this.#paused.delete(connection);
     this.#returnedBytes.delete(connection);
   }
 

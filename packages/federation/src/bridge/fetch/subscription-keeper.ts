@@ -20,7 +20,9 @@ const recordRetryMs = 1000;
 const partialDeletionsMax = 200;
 /** A subscription's name ends with this many random digits. */
 const nameDigits = 12;
-/** The first attempts to delete can fail because the subscription is still connected, so operators see only later ones. */
+/**
+ * The first attempts to delete can fail because the subscription is still connected, so operators see only later ones.
+ */
 const unreportedFailures = 3;
 
 /** The result of an attempt to delete a subscription. A link's URI can list several brokers, and each may have it. */
@@ -191,7 +193,9 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
   #findChanges(): readonly KeptSubscription[] {
     const { broker, random } = this.#ports;
     const kept = this.#records.filter(({ state }) => state === 'kept');
-    const changes: KeptSubscription[] = kept.filter((one) => this.#hasEnded(one)).map((one) => ({ ...one, state: 'ended' }));
+    const changes: KeptSubscription[] = kept
+      .filter((one) => this.#hasEnded(one))
+      .map((one) => ({ ...one, state: 'ended' }));
     for (const [link, { topics }] of this.#requests)
       for (const topic of topics) {
         if (kept.some((one) => one.link === link && one.topic === topic)) continue;

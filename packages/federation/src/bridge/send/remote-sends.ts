@@ -9,7 +9,7 @@ import type { SentMessages } from './sent-messages.ts';
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 
-/** Connections that send at a time, apart from stalled ones. Further destinations take turns. */
+/** The most connections that send at a time, not counting stalled ones. Further destinations take turns. */
 const connectionsMax = 16;
 /**
  * A connection above this age is closed when it is idle. If a queue at a RabbitMQ was deleted meanwhile, the first SEND
@@ -19,14 +19,14 @@ const connectionAgeMsMax = 60_000;
 /**
  * A destination is stalled after this time without a receipt, plus a millisecond for each kibibyte of a large message.
  */
-const stalledMs = 10_000;
+const stallAfterMs = 10_000;
 /** While more than this waits for a destination, the link hands over no more of its messages. */
 const waitingBytesMax = 16 * mebibyte;
 /**
  * A message above this size is sent with no other message unconfirmed, so that a failure can be attributed to it. That
  * does not apply once the remote broker has accepted a message at least as large.
  */
-const untestedBytes = 64 * kibibyte;
+const aloneAboveBytes = 64 * kibibyte;
 /** If a message fails that exceeds both this size and all accepted messages, its size counts as the cause. */
 const largeBytes = mebibyte;
 /** Limits of a transaction, which the remote broker keeps in memory until it ends. */
@@ -51,8 +51,8 @@ export interface RemoteSendsOptions {
    */
   readonly transacts: boolean;
   /** The greatest number of messages that the link hands over without an outcome. */
-  readonly window: number;
-  /** The messages whose receipt came after they were reported as refused. They are not sent a second time. */
+  readonly inFlightMax: number;
+  /** The ids of messages whose receipt came after the link had taken them back. They are not sent a second time. */
   readonly confirmed: RecentMap<string>;
   readonly store: Pick<LocalStore, 'countDropped'>;
   /** Returns a number that no connection has had. */
@@ -72,12 +72,9 @@ function isOld({ openedMs }: Connection, nowMs: number): boolean {
 class Destination<M> {
   readonly name: string;
   /**
-   * Decides how the destination goes on after failures:
-   *
-   * - `refuses(bytes)`: a pause forbids messages of that size. `refuses(0)` means that the whole destination pauses.
-   * - `withholds(bytes)`: the link should keep them, because they are refused or have the size of one that has failed.
-   * - `goesAlone`: the message must be the only unconfirmed one.
-   * - `nextMs`: when a pause ends. `isOver`: no pause or precaution is left.
+   * Decides how the destination goes on after failures. It can pause the whole destination (`isPaused`), forbid
+   * messages of some size (`refuses`, `withholds`), or require that a message is the only unconfirmed one
+   * (`goesAlone`).
    */
   readonly failures = new SendFailures();
   /** The messages that are not sent yet, in the order in which they go. */
@@ -100,7 +97,7 @@ class Destination<M> {
    * each receipt.
    */
   window = 1;
-  /** Messages per transaction. */
+  /** The most messages per transaction. It shrinks when a transaction stalls. */
   batchMax: number = transactionMax.messages;
   /** The unconfirmed message must stay the only one. */
   isAlone = false;
@@ -112,8 +109,8 @@ class Destination<M> {
   }
 
   /** Whether the link must stop handing over messages at `nowMs`. */
-  isClosed(nowMs: number): boolean {
-    return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.refuses(0, nowMs);
+  isBlocked(nowMs: number): boolean {
+    return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.isPaused(nowMs);
   }
 
   setWaiting(messages: OutgoingMessage<M>[]): void {
@@ -123,13 +120,14 @@ class Destination<M> {
 }
 
 /**
- * Sends a link's messages to another product as STOMP SENDs, and reports each as accepted or refused (`SentMessages`).
- * A refused message returns to its queue at this broker.
+ * Sends a link's messages to another product as STOMP SENDs. The *link* is the part of this broker that takes messages
+ * from their queues for the remote broker. It *hands over* each with a number, and expects an *outcome* for each
+ * number, in order: accepted or refused. A refused message returns to its queue at this broker.
  *
  * For example, the link hands over 7 and 8 for /queue/a. The destination takes a connection, and sends 7. Its receipt
  * widens the window, and 8 follows. After the last receipt, the connection is idle, and any destination may take it. If
- * no receipt comes for `stalledMs`, the destination is *stalled*. Once that holds up others, it is *abandoned*: its
- * messages are reported as refused, although they may still arrive.
+ * no receipt comes for `stallAfterMs`, the destination is *stalled*. If its missing outcomes then hold up other
+ * destinations, it is *abandoned*: its messages are reported as refused, although they may still arrive.
  *
  * Invariants:
  *
@@ -137,9 +135,7 @@ class Destination<M> {
  *   destination is the cause, and the others are not affected.
  * - Each numbered message gets exactly one outcome. Until then it is in `waiting` or `unconfirmed`.
  *
- * The *link* is the part of this broker that takes messages from their queues for the remote broker. It *hands over*
- * each with a number, and expects the *outcomes*, accepted or refused, in that order. Methods append the actions for
- * their caller to `out`.
+ * Methods append the actions for their caller to `out`.
  */
 export class RemoteSends<M extends BridgedMessage> {
   readonly #options: RemoteSendsOptions;
@@ -157,7 +153,7 @@ export class RemoteSends<M extends BridgedMessage> {
   /** The size of the largest message that has had a receipt. */
   #acceptedBytesMax = 0;
   /** Makes the ids of receipts and transactions. */
-  #count = 0;
+  #idCount = 0;
   /**
    * A destination waits for a connection. In the next `flush`, those that have one send no more, so that they free it
    * with their last receipt.
@@ -167,7 +163,7 @@ export class RemoteSends<M extends BridgedMessage> {
    * The destinations for which `admits` has told the link to send nothing. `flush` tells the link when they accept
    * messages again.
    */
-  readonly #closed = new Set<string>();
+  readonly #blocked = new Set<string>();
   /** When `#review` is due. */
   #reviewMs = Infinity;
 
@@ -188,8 +184,8 @@ export class RemoteSends<M extends BridgedMessage> {
   admits(destination: string, bytes: number, nowMs: number): boolean {
     const known = this.#destinations.get(destination);
     if (known === undefined) return true;
-    if (known.isClosed(nowMs)) {
-      this.#closed.add(destination);
+    if (known.isBlocked(nowMs)) {
+      this.#blocked.add(destination);
       return false;
     }
     // Only a queue's messages are withheld by their size. A topic's messages are handed over, and refused if need be.
@@ -259,10 +255,10 @@ export class RemoteSends<M extends BridgedMessage> {
       else if (number !== null) this.#outcomes.accept(number, id);
       this.#acceptedBytesMax = Math.max(this.#acceptedBytesMax, bytes);
       destination.failures.handleAccepted(outgoing);
-      if (!destination.isAlone) destination.window = Math.min(destination.window + 1, this.#options.window);
+      if (!destination.isAlone) destination.window = Math.min(destination.window + 1, this.#options.inFlightMax);
     }
     unconfirmed.delete(receipt);
-    destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stalledMs);
+    destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stallAfterMs);
     if (unconfirmed.size > 0) return;
     const idle = this.#release(destination);
     if (isOld(idle, nowMs)) out.push({ type: 'close', connection });
@@ -273,7 +269,8 @@ export class RemoteSends<M extends BridgedMessage> {
    * A connection has ended. Its unconfirmed messages wait again, and `SendFailures` decides how the destination goes
    * on.
    *
-   * - The fault `address` needs only a new connection, and `destination` pauses the destination.
+   * - The fault `address`: the remote broker wants another address, which the next connection uses at once.
+   * - The fault `destination`: no single message is the cause, so the whole destination pauses.
    * - If several messages were unconfirmed, the cause is unknown, so the next ones go one at a time (`beCautious`).
    * - If one was, that message may be the cause (`#handleFailed`).
    */
@@ -308,21 +305,22 @@ export class RemoteSends<M extends BridgedMessage> {
    */
   flush(nowMs: number, out: BridgeAction<M>[]): void {
     if (nowMs >= this.#reviewMs) this.#review(nowMs, out);
-    // The outcomes go out before the loop, so that `#abandon` sees only those that are held up, and again after it for
-    // the messages that `#abandon` has refused.
+    // After this, only outcomes that are held up remain, which is what `#abandon` looks for.
     this.#outcomes.flush(out);
     const wasContended = this.#isContended;
     this.#isContended = false;
     for (const destination of this.#active) {
       const { connection, waiting, failures } = destination;
+      const isStalled = nowMs >= destination.stalledAtMs;
+      const mustFreeConnection = wasContended && connection !== null;
       if (connection === null && waiting.length === 0) this.#active.delete(destination);
-      else if (nowMs >= destination.stalledAtMs && destination.transaction !== null) this.#rollBack(destination, out);
-      else if (nowMs >= destination.stalledAtMs) this.#abandon(destination);
-      else if (!failures.refuses(0, nowMs) && (connection === null || !wasContended))
-        this.#send(destination, nowMs, out);
+      else if (isStalled && destination.transaction !== null) this.#rollBack(destination, out);
+      else if (isStalled) this.#abandon(destination);
+      else if (!failures.isPaused(nowMs) && !mustFreeConnection) this.#send(destination, nowMs, out);
     }
+    // `#abandon` may have added outcomes.
     this.#outcomes.flush(out);
-    this.#announceReopened(nowMs, out);
+    this.#announceUnblocked(nowMs, out);
   }
 
   checkInvariants(): void {
@@ -341,20 +339,21 @@ export class RemoteSends<M extends BridgedMessage> {
     this.#outcomes.checkInvariants(pending);
   }
 
-  /** Tells the link which of the `#closed` destinations accept messages again. */
-  #announceReopened(nowMs: number, out: BridgeAction<M>[]): void {
-    for (const name of this.#closed) {
-      if (this.#destinations.get(name)?.isClosed(nowMs) === true) continue;
-      this.#closed.delete(name);
-      // A grant of *credit*, the number of messages that the link may send, makes it look at the destination again. The
-      // limit of 0 changes nothing, because the credit is already unlimited.
+  /** Tells the link which of the `#blocked` destinations accept messages again. */
+  #announceUnblocked(nowMs: number, out: BridgeAction<M>[]): void {
+    for (const name of this.#blocked) {
+      if (this.#destinations.get(name)?.isBlocked(nowMs) === true) continue;
+      this.#blocked.delete(name);
+      // The link looks at its destinations again after any `grant`, which normally allows it more queue messages. It
+      // may already send any number, so the limit of 0 has no other effect.
       out.push({ type: 'toLink', message: { type: 'grant', limits: isNamedQueue(name) ? [[name, 0]] : [] } });
     }
   }
 
   /**
-   * A message has ended its connection, and is the first waiting one again. Unless the whole destination pauses,
-   * another message is tried first (`probe`), or only this one returns to its queue (`withhold`).
+   * The connection has ended while `failed` was its only unconfirmed message. That message is at the head of `waiting`
+   * again. `SendFailures` responds in one of three ways: the destination pauses, another message moves to the head as a
+   * `probe`, or only `failed` returns to its queue (`withhold`).
    */
   #handleFailed(destination: Destination<M>, failed: OutgoingMessage<M>, reason: string, nowMs: number): void {
     const { waiting, failures } = destination;
@@ -396,7 +395,7 @@ export class RemoteSends<M extends BridgedMessage> {
    * confirms some of the messages later, they are not sent again.
    */
   #abandon(destination: Destination<M>): void {
-    if (destination.isAbandoned || !this.#outcomes.isWindowBlocked(this.#options.window)) return;
+    if (destination.isAbandoned || !this.#outcomes.isWindowBlocked(this.#options.inFlightMax)) return;
     destination.isAbandoned = true;
     for (const { number } of [...destination.unconfirmed.values()].flat())
       if (number !== null) this.#outcomes.refuse(number);
@@ -444,7 +443,7 @@ export class RemoteSends<M extends BridgedMessage> {
     }
     this.#byConnection.set(connection.id, destination);
     destination.connection = connection;
-    destination.stalledAtMs = nowMs + stalledMs;
+    destination.stalledAtMs = nowMs + stallAfterMs;
     return connection;
   }
 
@@ -456,7 +455,7 @@ export class RemoteSends<M extends BridgedMessage> {
     if (connection === undefined) return;
     const batch = destination.waiting.splice(0, count);
     destination.isAlone = this.#goesAlone(destination, batch[0]!, nowMs);
-    const transaction = this.#options.transacts && count > 1 ? `transaction-${++this.#count}` : null;
+    const transaction = this.#options.transacts && count > 1 ? `transaction-${++this.#idCount}` : null;
     if (transaction !== null) {
       destination.transaction = transaction;
       destination.unconfirmed.set(transaction, batch);
@@ -465,44 +464,41 @@ export class RemoteSends<M extends BridgedMessage> {
     for (const outgoing of batch) {
       const { message, number, bytes } = outgoing;
       destination.waitingBytes -= messageSize(outgoing);
-      if (bytes > untestedBytes)
-        destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stalledMs + bytes / kibibyte);
+      // A large message takes longer to send, so its receipt gets more time.
+      if (bytes > aloneAboveBytes)
+        destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stallAfterMs + bytes / kibibyte);
       // In a transaction, only the last SEND requests a receipt, at which `handleReceipt` commits.
       let receipt = outgoing === batch.at(-1) ? `${transaction} sent` : null;
       if (transaction === null) {
-        receipt = String(++this.#count);
+        receipt = String(++this.#idCount);
         destination.unconfirmed.set(receipt, [outgoing]);
       }
       out.push({ type: 'send', connection, message, isPersistent: number !== null, receipt, transaction });
     }
   }
 
-  /**
-   * How many of the waiting messages may be sent now.
-   *
-   * - None while a transaction, a message that goes alone or an abandoned one lacks its receipt. With `transacts`, any
-   *   unconfirmed message counts as a transaction.
-   * - Otherwise as many as the destination's window and the limits of a transaction allow.
-   * - The count stops before a message that must go alone. That message goes when it is first and nothing is
-   *   unconfirmed.
-   */
+  /** How many of the waiting messages may be sent now. */
   #countSendable(destination: Destination<M>, nowMs: number): number {
     const { unconfirmed, waiting, window } = destination;
     const { transacts } = this.#options;
-    if (unconfirmed.size > 0 && (transacts || destination.isAlone || destination.isAbandoned)) return 0;
+    // With transactions, only one batch is under way at a time.
+    const awaitsAllReceipts = transacts || destination.isAlone || destination.isAbandoned;
+    if (unconfirmed.size > 0 && awaitsAllReceipts) return 0;
     const countMax = transacts ? Math.min(window, destination.batchMax) : window - unconfirmed.size;
     let count = 0;
     let bytes = 0;
     for (const outgoing of waiting) {
       bytes += outgoing.bytes;
-      if (count >= countMax || (transacts && count > 0 && bytes > transactionMax.bytes)) break;
-      if (this.#goesAlone(destination, outgoing, nowMs)) return count + unconfirmed.size === 0 ? 1 : count;
+      const overfillsTransaction = transacts && count > 0 && bytes > transactionMax.bytes;
+      if (count >= countMax || overfillsTransaction) break;
+      // A message that must go alone is sent only when it is first and nothing is unconfirmed.
+      if (this.#goesAlone(destination, outgoing, nowMs)) return count === 0 && unconfirmed.size === 0 ? 1 : count;
       count++;
     }
     return count;
   }
 
   #goesAlone({ failures }: Destination<M>, outgoing: OutgoingMessage<M>, nowMs: number): boolean {
-    return outgoing.bytes > Math.max(untestedBytes, this.#acceptedBytesMax) || failures.goesAlone(outgoing, nowMs);
+    return outgoing.bytes > Math.max(aloneAboveBytes, this.#acceptedBytesMax) || failures.goesAlone(outgoing, nowMs);
   }
 }

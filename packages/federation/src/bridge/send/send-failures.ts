@@ -1,6 +1,6 @@
 import type { BridgeObstacle } from '../bridge-types.ts';
 
-/** The first pause after a failure. It doubles with each further one. */
+/** A destination's first pause. A single message's first pause is twice as long. Both double with each failure. */
 const pauseMs = 1000;
 const destinationPauseMsMax = 16_000;
 const messagePauseMsMax = 60_000;
@@ -52,8 +52,8 @@ export type FailureResponse =
  */
 export class SendFailures {
   /**
-   * The pauses of the whole destination since the last accepted message. Each doubles the next pause. Above 0, the
-   * destination is reported as refused.
+   * How often the whole destination has paused since the last accepted message. While this is above 0, operators are
+   * told that the remote broker refuses the destination.
    */
   #pausesInRow = 0;
   /** The reason for the last pause of the whole destination, and the end of that pause. */
@@ -67,7 +67,7 @@ export class SendFailures {
   readonly #culprits = new Map<string, number>();
   /** Messages of this size or more are too large for the remote broker. */
   #tooLargeBytes = Infinity;
-  /** The pause of the culprits and of the messages that are too large: its end, its length and its cause. */
+  /** The one pause that all withheld messages share: its end, its length (`ms`) and its cause. */
   #withheld = { untilMs: 0, ms: 0, cause: '' };
 
   /** When a pause ends; Infinity: none is in force. */
@@ -86,6 +86,11 @@ export class SendFailures {
   /** Whether the message must be the only one without a receipt. */
   goesAlone({ id }: FailedMessage, nowMs: number): boolean {
     return nowMs < this.#cautiousUntilMs || this.#culprits.has(id);
+  }
+
+  /** Whether the whole destination pauses. */
+  isPaused(nowMs: number): boolean {
+    return nowMs < this.#pausedUntilMs;
   }
 
   /** Whether a pause keeps the bridge from sending a message of that size now. */
@@ -112,8 +117,8 @@ export class SendFailures {
   }
 
   /**
-   * The remote broker has confirmed the message. That clears the message of suspicion, or else shows that the
-   * destination works while the suspect fails. A running pause does not end early.
+   * The remote broker has confirmed the message. If it was the suspect, it is cleared. If it was another message, the
+   * suspect is proven, because the destination works. A running pause does not end early.
    */
   handleAccepted({ id, bytes }: FailedMessage): void {
     this.#pausesInRow = 0;
@@ -133,8 +138,8 @@ export class SendFailures {
     this.#suspect = null;
     this.#reason = reason;
     this.#pausedUntilMs = nowMs + Math.min(pauseMs * 2 ** this.#pausesInRow++, destinationPauseMsMax);
-    // A large message that failed earlier counts as too large, and smaller ones overtake it. But the real cause may
-    // have been this failure of the whole destination, so the size limit is forgotten.
+    // An earlier failure that was blamed on a message's size may have been a failure of the whole destination too. So
+    // the size limit is forgotten. Otherwise smaller messages would overtake that message without reason.
     this.#tooLargeBytes = Infinity;
     this.beCautious(nowMs);
     return { type: 'pause' };

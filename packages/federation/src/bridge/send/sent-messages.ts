@@ -9,8 +9,13 @@ import type { BridgeAction } from '../bridge-types.ts';
  */
 export const bridgeWindowBytes: number = 16 * 1024 * 1024;
 
-/** In place of the id of a message that the link has not handed over. */
-const skipped = '';
+/** The outcome of a number that the link has left out (see `add`). The link is told that it is accepted. */
+const skipped = Symbol('skipped');
+/** The outcome of a message that returns to its queue. */
+const returned = Symbol('returned');
+
+/** A string is the id of a message that the remote broker has accepted. */
+type Outcome = string | typeof skipped | typeof returned;
 
 /**
  * Answers the link in place of another product. The link gives its messages the consecutive numbers of a *series*, and
@@ -25,27 +30,24 @@ const skipped = '';
 export class SentMessages<M> {
   /** Null until the link's first `begin`. Nothing is answered before that. */
   #series: SeriesId | null = null;
-  /** The link has replies up to this number. */
+  /** The link has answers up to this number. */
   #answered = 0;
   /**
    * Sizes in bytes of the messages after `#answered`, in order: index 0 belongs to the number `#answered + 1`. A
    * skipped number has the size 0.
    */
   #sizes: number[] = [];
-  /**
-   * The *outcomes* that the link has not got yet, by number: the id of a message that the remote broker has accepted,
-   * `skipped`, or null for a refusal. The link gets a skipped number as an accepted one.
-   */
-  readonly #outcomes = new Map<number, string | null>();
+  /** The outcomes that the link has not been told yet, by number. */
+  readonly #outcomes = new Map<number, Outcome>();
 
   /** Ids of the accepted messages that the link has not been told about. */
   get unreported(): readonly string[] {
-    return [...this.#outcomes.values()].filter((id): id is string => id !== null && id !== skipped);
+    return [...this.#outcomes.values()].filter((outcome) => typeof outcome === 'string');
   }
 
   /**
-   * Whether a message without a reply holds up others, after `flush`: later replies wait behind it, or the link may
-   * send no more. `window`: the greatest number of messages that the link hands over without an answer.
+   * Whether a message without an outcome holds up others: later outcomes wait behind it, or the link may send no more.
+   * Call `flush` first. `window`: the greatest number of messages that the link hands over without an answer.
    */
   isWindowBlocked(window: number): boolean {
     if (this.#outcomes.size > 0 || this.#sizes.length >= window) return true;
@@ -75,9 +77,9 @@ export class SentMessages<M> {
   }
 
   /**
-   * Notes a message that the link has handed over. Numbers must rise, but some may be missing. After a reconnect, this
-   * broker's log can commit an answer of the previous connection later than `begin`, and the link then skips the
-   * answered numbers.
+   * Notes a message that the link has handed over. Numbers must rise, but some may be left out. That happens after a
+   * reconnect, if the previous bridge's last answer is committed only after `begin`: the link then knows that these
+   * numbers are answered, and does not hand them over again.
    */
   add(number: number, bytes: number): void {
     while (this.#answered + this.#sizes.length + 1 < number) {
@@ -97,10 +99,10 @@ export class SentMessages<M> {
 
   /** The message returns to its place in the queue. That counts no delivery, so it never becomes a dead letter. */
   refuse(number: number): void {
-    this.#outcomes.set(number, null);
+    this.#outcomes.set(number, returned);
   }
 
-  /** `pending`: the numbers that still get an outcome. A number that never gets one would hold up all later replies. */
+  /** `pending`: the numbers that still get an outcome. A number that never gets one would hold up all later answers. */
   checkInvariants(pending: readonly number[]): void {
     const numbers = [...pending, ...this.#outcomes.keys()].sort((left, right) => left - right);
     const isComplete =
@@ -108,7 +110,7 @@ export class SentMessages<M> {
     assert(isComplete, 'each number that was handed over gets one outcome');
   }
 
-  /** Sends the link all replies that follow without a gap. */
+  /** Sends the link all answers that follow without a gap. */
   flush(out: BridgeAction<M>[]): void {
     const refused: RefusedNumber[] = [];
     let upTo = this.#answered;
@@ -116,7 +118,7 @@ export class SentMessages<M> {
       upTo++;
       this.#outcomes.delete(upTo);
       // The reason `destination` makes the link try the message again later.
-      if (next === null) refused.push({ number: upTo, reason: 'destination' });
+      if (next === returned) refused.push({ number: upTo, reason: 'destination' });
     }
     if (this.#series === null || upTo === this.#answered) return;
     this.#sizes.splice(0, upTo - this.#answered);
