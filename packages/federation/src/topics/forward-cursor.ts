@@ -1,7 +1,7 @@
 import type { WaitingForward } from '@lockstep/core';
 
-import { OriginTurns } from './origin-turns.ts';
-import type { QueueReading } from './origin-turns.ts';
+import { OriginRotation } from './origin-rotation.ts';
+import type { QueueReading } from './origin-rotation.ts';
 
 /** A queue has a backlog when its cursor has not reached the end for this long. */
 const backlogAfterMs = 1000;
@@ -67,7 +67,7 @@ export class ForwardCursor {
 
   /** Since when messages have waited at the cursor without a break; null: none do. */
   #behindSinceMs: number | null = null;
-  #rotation: OriginTurns | null = null;
+  #rotation: OriginRotation | null = null;
 
   constructor(keptThrough: number, queue: QueueReading) {
     this.keptThrough = keptThrough;
@@ -83,7 +83,7 @@ export class ForwardCursor {
    * Lets the brokers that have published a backlog take turns. Null: the link keeps up with the queue, so no message
    * overtakes the one at the cursor.
    */
-  get rotation(): OriginTurns | null {
+  get rotation(): OriginRotation | null {
     return this.#rotation;
   }
 
@@ -159,7 +159,7 @@ export class ForwardCursor {
     }
     // A rotation never forgets a topic, so it is replaced when most of its topics have no messages left.
     if (this.#rotation === null || this.#rotation.topicCount > 2 * messages + staleTopicsMax)
-      this.#rotation = new OriginTurns(this.#queue);
+      this.#rotation = new OriginRotation(this.#queue);
     return !this.#rotation.endTurn();
   }
 

@@ -12,7 +12,7 @@ interface Group {
   /** Its messages that wait are between these positions, both included. */
   from: number;
   last: number;
-  /** The value of `OriginTurns.#progress` at which its next message is due. */
+  /** The value of `OriginRotation.#progress` at which its next message is due. */
   dueAt: number;
 }
 
@@ -43,7 +43,7 @@ function originOf({ path }: WaitingForward): string {
  * that goes first, and reports its choice to `noteChosen`. A *turn* is one pass of the event loop, and ends with
  * `endTurn`.
  */
-export class OriginTurns {
+export class OriginRotation {
   readonly #queue: QueueReading;
   /** Invariant: each group of `#groupOfOrigin` is in this list, which has at most `groupsMax` groups. */
   #groups: Group[] = [];
