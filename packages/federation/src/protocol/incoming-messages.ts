@@ -14,7 +14,7 @@ export interface ReceivingStore<M> {
   isOfTopic(message: M): boolean;
   /** Why the message is refused; null: it is accepted. */
   refusalFor(message: M): TransferRefusal | null;
-  /** Tells which of these refusals hold up all topics of a full queue. */
+  /** Returns the refusals that a full queue has caused, each with all topics that feed that queue. */
   sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
 }
 
@@ -54,9 +54,7 @@ export class IncomingMessages<M> {
   #confirmedCount: number;
   /** The highest number that has arrived. While it exceeds `#confirmedUpTo`, the link waits for its log. */
   #proposedUpTo = 0;
-  /**
-   * When that wait began, or the log last advanced. After `#retryDelayMs`, the sender is asked to repeat its transfers.
-   */
+  /** When the wait for the log began, or the log last advanced. The wait times out `#retryDelayMs` later. */
   #lastProgressMs = 0;
   #retryDelayMs = stalledMs;
 
@@ -105,9 +103,9 @@ export class IncomingMessages<M> {
     if (!this.#isWaiting) this.#lastProgressMs = nowMs;
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
-    // A retry is the sender's first message of a destination after a refusal, and ends the refusal of that
-    // destination's later messages. A *bridge*, the remote end of a link to another product, marks none. Undefined says
-    // so.
+    // After a refusal for lack of room, this broker also refuses the destination's later messages, to keep their order.
+    // `isRetry` true: the sender has begun again with the oldest one, which ends these refusals. False: an ordinary
+    // transfer. Undefined: the sender is a *bridge* to another product, and never marks its retries.
     const isRetry = isBridge === true ? undefined : isMarked;
     out.push({
       type: 'propose',
@@ -178,14 +176,15 @@ export class IncomingMessages<M> {
   }
 
   /**
-   * Replies once the log has that series, or a later one of the same link. Only the series itself is opened, and only
-   * if it has not ended.
+   * Replies once the log has the requested series, or a later one of the same link. Transfers are accepted afterwards
+   * only if the log's series is the requested one, and has not ended.
    */
   #answerBegin(series: SeriesId, out: LinkAction<M>[]): void {
     const progress = this.#store.received(receivedSeriesKey(series));
     if (progress === undefined || compareSeries(progress.id, series) < 0) return;
     this.#beginningSeries = null;
-    this.#series = compareSeries(progress.id, series) === 0 && !progress.ended ? series : null;
+    const canContinue = compareSeries(progress.id, series) === 0 && !progress.ended;
+    this.#series = canContinue ? series : null;
     this.#confirmedUpTo = this.#proposedUpTo = progress.received;
     out.push({ type: 'send', message: { type: 'progress', progress } });
   }

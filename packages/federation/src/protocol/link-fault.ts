@@ -6,6 +6,8 @@
  * do not mistake its new messages for old ones. For example, Lyon has confirmed the messages up to number 9 to Paris.
  * An operator then starts Lyon from yesterday's disk without `lockstep restore`, so its incarnation stays the same.
  * Lyon now reports number 5. Paris has deleted 6 to 9, and closes the link with `peer-went-back`.
+ *
+ * In the names and texts, "we" and "this broker" mean the broker that finds the fault: Paris in the example.
  */
 export type LinkFault =
   /** The remote broker has this broker's id. */
@@ -38,7 +40,7 @@ export type LinkFault =
   /** The remote side violates the link protocol. */
   | 'protocol';
 
-/** What operators read, at both ends of the link: the cause, and the remedy if one is needed. */
+/** The cause and the remedy, for operators. The broker that finds the fault also sends this text to the remote one. */
 export const faultTexts: Readonly<Record<LinkFault, string>> = {
   'same-id': 'the remote broker has the same id as this broker: give each logical broker its own id (`broker`)',
   'too-old':

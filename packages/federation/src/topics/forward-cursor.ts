@@ -5,45 +5,44 @@ import type { QueueReading } from './origin-rotation.ts';
 
 /** A queue has a backlog when its cursor has not reached the end for this long. */
 const backlogAfterMs = 1000;
-/** Topics that the rotation may remember beyond twice the queue's messages. */
+/** An `OriginRotation` is replaced when it remembers this many topics more than twice the queue's messages. */
 const staleTopicsMax = 1000;
-/** From this many skipped topics on, the cursor searches for those whose messages are gone, and forgets them. */
+/** From this many skipped lanes on, the cursor searches for those whose messages are gone, and forgets them. */
 const prunedFrom = 64;
 
 /**
- * The skipped messages of one topic that have passed the same brokers. They all take the same route, so the first one
- * decides for all.
+ * Skipped messages that wait together and take the same route, so that the first one decides for all. They wait in a
+ * *lane*. A lane is one topic, or it is a *shared lane*: all topics that feed one full queue of the receiver.
  */
 interface Skipped {
   first: WaitingForward;
-  /**
-   * The topics that feed one full queue of the receiver wait together, as a *shared lane*. This is the name of the lane
-   * for which these messages wait, and which the cursor treats as one topic. Null: their topic waits alone.
-   */
+  /** The name of the shared lane; null: the lane is the topic of `first`, and has the topic's name. */
   sharedLane: string | null;
-  /** None of these messages lies beyond it. Once the queue begins later, all of them are gone. */
+  /** No message of this entry has a higher position. Once the queue begins after it, all of them are gone. */
   lastPosition: number;
 }
 
 /**
  * A link's place in a *forward queue*, where the messages of all topics wait for one other broker. The link skips a
- * topic whose messages take another link, or are *held* because the receiver has refused one. The cursor returns to
- * them only when `noteChange` reports that the topic may be able to go, so skipped topics cost a turn nothing.
- *
- * For example, a queue has the messages 1 to 9, of which 2, 3 and 7 are of a held topic. The cursor is at 10. When the
- * topic may send one message again, the cursor moves back to 2. The topic is held again at 3, so the cursor jumps to
- * 10.
+ * lane whose messages take another link, or are *held* because the receiver has refused one. The cursor returns to a
+ * skipped lane only after `noteChange` has named it, so skipped messages are not examined over and over.
  *
  * In each *turn* of the event loop, the link calls `beginTurn`. It then sends or `skip`s the `message`, and calls
  * `advance`, as often as it can. It ends with `endTurn`.
  *
+ * For example, a queue has the positions 1 to 9, of which 2, 3 and 7 are of a held topic:
+ *
+ * 1. The link sends all other messages, and `#from` reaches 10.
+ * 2. The hold ends. `beginTurn` *reopens* the lane: it saves the 10 in `#frontier`, and moves `#from` back to 2.
+ * 3. The link sends 2, and the topic is held again at 3. No other lane is reopened, so `skip` jumps to `#frontier`.
+ *
  * Invariant: each message before `#from` that still waits for this link belongs to an entry of `#skipped`, unless it is
- * too large. So no message overtakes an earlier one of its topic that has passed the same brokers.
+ * too large for the link. So no message overtakes an earlier one of its topic that has passed the same brokers.
  */
 export class ForwardCursor {
   /**
-   * The broker has returned without its data, and the messages up to this log position are kept in case that data comes
-   * back (`ReplacedBrokers`); 0: none are.
+   * The messages up to this log position are *kept*: the queue's broker has lost its data, and they wait in case that
+   * data is restored (`ReplacedBrokers`). 0: no message is kept.
    */
   readonly keptThrough: number;
   readonly #queue: QueueReading;
@@ -51,18 +50,16 @@ export class ForwardCursor {
   #from = 0;
   #message: WaitingForward | null = null;
 
-  /** By the topic or the shared lane, then by `#routeKeyOf`. No inner map is empty. */
+  /** By the lane's name, then by `#routeKeyOf`. No inner map is empty. */
   readonly #skipped = new Map<string, Map<string, Skipped>>();
-  /** The keys of `#skipped` that the next `beginTurn` examines again. */
+  /** The skipped lanes that the next `beginTurn` examines again. */
   #changed = new Set<string>();
   #isAllChanged = false;
-  /** The number of skipped topics at which `#prune` runs next. */
+  /** The number of skipped lanes at which `#prune` runs next. */
   #pruneAt = prunedFrom;
-  /**
-   * The former entries of `#skipped` for which the cursor has moved back, by both of their keys. `#frontier` is where
-   * it stood before. Up to `#frontier`, only their messages remain to be examined.
-   */
+  /** The entries that were taken out of `#skipped` to be examined again, each as "ROUTE_KEY LANE". */
   readonly #reopened = new Set<string>();
+  /** Where `#from` stood before it moved back. Before this position, only reopened messages remain to be examined. */
   #frontier = 0;
 
   /** Since when messages have waited at the cursor without a break; null: none do. */
@@ -80,23 +77,23 @@ export class ForwardCursor {
   }
 
   /**
-   * Lets the brokers that have published a backlog take turns. Null: the link keeps up with the queue, so no message
-   * overtakes the one at the cursor.
+   * While the queue has a backlog, the *rotation* shares the link fairly among the brokers that have published its
+   * messages. It may choose a later message than the one at the cursor. Null: the queue has no backlog.
    */
   get rotation(): OriginRotation | null {
     return this.#rotation;
   }
 
-  /** The reason for skipping that topic or shared lane may have ended; null: for all of them. */
-  noteChange(topicOrLane: string | null): void {
-    if (topicOrLane === null) this.#isAllChanged = true;
-    else if (this.#skipped.has(topicOrLane)) this.#changed.add(topicOrLane);
+  /** The reason for skipping that lane may have ended. Null stands for all lanes. */
+  noteChange(lane: string | null): void {
+    if (lane === null) this.#isAllChanged = true;
+    else if (this.#skipped.has(lane)) this.#changed.add(lane);
   }
 
   /**
-   * Moves back to the first skipped message that may go now. `firstPosition`: that of the queue's first message.
-   * `staysSkipped` is asked for the first message of each changed entry. It may call `noteChange`, which then counts
-   * for the next turn.
+   * Moves back to the first skipped message that may go now. `firstPosition`: where the queue begins. `staysSkipped` is
+   * called with the first message of each entry of a changed lane. If it calls `noteChange`, that counts for the next
+   * turn.
    */
   beginTurn(
     firstPosition: number,
@@ -104,12 +101,12 @@ export class ForwardCursor {
   ): void {
     if (this.#skipped.size >= this.#pruneAt) this.#prune(firstPosition);
     if (this.#from >= this.#frontier) this.#reopened.clear();
-    for (const topicOrLane of this.#takeChanged())
-      for (const skipped of this.#skipped.get(topicOrLane)?.values() ?? []) {
+    for (const lane of this.#takeChanged())
+      for (const skipped of this.#skipped.get(lane)?.values() ?? []) {
         const isGone = skipped.lastPosition < firstPosition;
         if (!isGone && staysSkipped(skipped.first, skipped.sharedLane)) continue;
-        this.#forget(topicOrLane, skipped);
-        if (!isGone) this.#reopen(topicOrLane, skipped);
+        this.#forget(lane, skipped);
+        if (!isGone) this.#reopen(lane, skipped);
       }
     this.#message = this.#queue.next(this.#from);
   }
@@ -120,7 +117,7 @@ export class ForwardCursor {
     this.#message = this.#queue.next(this.#from);
   }
 
-  /** Skips the message if others of its topic or lane are skipped that take the same route. Returns whether it has. */
+  /** Adds the message to the entry for its lane and route. Returns false if `#skipped` has no such entry. */
   joinSkipped(message: WaitingForward, sharedLane: string | null): boolean {
     if (this.#skipped.size === 0) return false;
     const skipped = this.#skipped.get(sharedLane ?? message.destination)?.get(this.#routeKeyOf(message));
@@ -133,39 +130,41 @@ export class ForwardCursor {
     return true;
   }
 
-  /** Skips the message, and all later ones of its topic or lane that take the same route. */
+  /** Skips the message, and all later ones of its lane that take the same route. */
   skip(message: WaitingForward, sharedLane: string | null): void {
     if (this.joinSkipped(message, sharedLane)) return;
-    const topicOrLane = sharedLane ?? message.destination;
+    const lane = sharedLane ?? message.destination;
     const routeKey = this.#routeKeyOf(message);
-    // If the cursor has moved back for this topic, more of its messages may lie before `#frontier`. When no other
-    // reopened topic is left, the cursor jumps forward to there.
-    const wasReopened = this.#reopened.delete(`${routeKey} ${topicOrLane}`);
+    const wasReopened = this.#reopened.delete(`${routeKey} ${lane}`);
+    // A reopened lane may have further messages anywhere up to `#frontier`, so the new entry must cover that range.
     const lastPosition = wasReopened ? Math.max(message.position, this.#frontier) : message.position;
-    const byRoute = this.#skipped.getOrInsertComputed(topicOrLane, () => new Map());
+    const byRoute = this.#skipped.getOrInsertComputed(lane, () => new Map());
     byRoute.set(routeKey, { first: message, sharedLane, lastPosition });
+    // Once no lane is reopened any more, nothing before `#frontier` is left to examine.
     if (wasReopened && this.#reopened.size === 0) this.#from = Math.max(this.#from, this.#frontier);
   }
 
   /**
-   * Keeps a `rotation` for as long as the queue, which has so many messages, has a backlog. Returns true if the
-   * rotation needs another turn to read the whole queue.
+   * Starts, keeps or ends the `rotation`. Returns true if the rotation has not read the whole queue yet, and therefore
+   * needs another turn at once.
    */
-  endTurn(messages: number, nowMs: number): boolean {
+  endTurn(queueLength: number, nowMs: number): boolean {
     this.#behindSinceMs = this.#message === null ? null : (this.#behindSinceMs ?? nowMs);
-    if (this.#behindSinceMs === null || nowMs < this.#behindSinceMs + backlogAfterMs) {
+    const hasBacklog = this.#behindSinceMs !== null && nowMs >= this.#behindSinceMs + backlogAfterMs;
+    if (!hasBacklog) {
       this.#rotation = null;
       return false;
     }
     // A rotation never forgets a topic, so it is replaced when most of its topics have no messages left.
-    if (this.#rotation === null || this.#rotation.topicCount > 2 * messages + staleTopicsMax)
+    if (this.#rotation === null || this.#rotation.topicCount > 2 * queueLength + staleTopicsMax)
       this.#rotation = new OriginRotation(this.#queue);
-    return !this.#rotation.endTurn();
+    const needsAnotherTurn = this.#rotation.endTurn();
+    return needsAnotherTurn;
   }
 
   /**
-   * A message has returned to the queue, or may be tried again. Unless its topic or the shared lane that holds it is
-   * skipped, the cursor moves back to it. `#frontier` moves back too, so that `skip` cannot jump over it.
+   * A message has returned to the queue, or may be tried again. Unless its lane is skipped, the cursor moves back to the
+   * message. `#frontier` moves back too, so that `skip` cannot jump over the message.
    */
   returnTo(message: WaitingForward, sharedLane: string | null): void {
     this.#rotation?.noteReturn(message);
@@ -174,16 +173,16 @@ export class ForwardCursor {
     this.#frontier = Math.min(this.#frontier, message.position);
   }
 
-  /** For checks: the skipped messages that are still in the queue, and about which `beginTurn` will not ask. */
+  /** For invariant checks: the entries that may still have messages, and whose lane `noteChange` has not named. */
   *listUnchanged(firstPosition: number): Iterable<Readonly<Skipped>> {
-    for (const [topicOrLane, byRoute] of this.#skipped)
+    for (const [lane, byRoute] of this.#skipped)
       for (const skipped of byRoute.values())
-        if (skipped.lastPosition >= firstPosition && !this.#changed.has(topicOrLane)) yield skipped;
+        if (skipped.lastPosition >= firstPosition && !this.#changed.has(lane)) yield skipped;
   }
 
   /**
-   * Tells the messages of a topic apart that may take different routes: by the brokers that they have passed, and by
-   * whether they are kept (`keptThrough`).
+   * Two messages of a lane take the same route if they have the same key: they have passed the same brokers, and either
+   * both or neither are kept (`keptThrough`).
    */
   #routeKeyOf({ path, position }: WaitingForward): string {
     return position > this.keptThrough ? path.join() : `kept ${path.join()}`;
@@ -197,22 +196,21 @@ export class ForwardCursor {
     return changed;
   }
 
-  #reopen(topicOrLane: string, { first }: Skipped): void {
+  #reopen(lane: string, { first }: Skipped): void {
     this.#frontier = Math.max(this.#frontier, this.#from);
-    this.#reopened.add(`${this.#routeKeyOf(first)} ${topicOrLane}`);
+    this.#reopened.add(`${this.#routeKeyOf(first)} ${lane}`);
     this.#from = Math.min(this.#from, first.position);
   }
 
   #prune(firstPosition: number): void {
-    for (const [topicOrLane, byRoute] of this.#skipped)
-      for (const skipped of byRoute.values())
-        if (skipped.lastPosition < firstPosition) this.#forget(topicOrLane, skipped);
+    for (const [lane, byRoute] of this.#skipped)
+      for (const skipped of byRoute.values()) if (skipped.lastPosition < firstPosition) this.#forget(lane, skipped);
     this.#pruneAt = Math.max(prunedFrom, 2 * this.#skipped.size);
   }
 
-  #forget(topicOrLane: string, { first }: Skipped): void {
-    const byRoute = this.#skipped.get(topicOrLane)!;
+  #forget(lane: string, { first }: Skipped): void {
+    const byRoute = this.#skipped.get(lane)!;
     byRoute.delete(this.#routeKeyOf(first));
-    if (byRoute.size === 0) this.#skipped.delete(topicOrLane);
+    if (byRoute.size === 0) this.#skipped.delete(lane);
   }
 }

@@ -9,14 +9,16 @@ import type { OversizedForwards } from './oversized-forwards.ts';
 
 /** Positions that one link examines in a *turn*, one pass of the master's event loop. */
 const examinedPerTurnMax = 2500;
-/** While a broker catches up with a backlog, one of this many steps is for the other brokers behind its link. */
-const stepsPerCurrent = 4;
+/** While one broker behind a link has a backlog, every fourth step serves the brokers that are up to date. */
+const upToDateStepEvery = 4;
+/** A position before every entry of the log. */
+const beforeAll = 0;
 
 /** A queue that the link reads in this turn. */
 interface Source {
   readonly queue: ForwardQueue;
   readonly cursor: ForwardCursor;
-  /** The positions of the messages that filters stop on every way. They are dropped at the end of `forward`. */
+  /** The positions of the messages that filters stop on every route. `forward` drops them at its end. */
   readonly excluded: number[];
 }
 
@@ -29,12 +31,11 @@ interface Copy {
 /**
  * What the link does with a message of a forward queue:
  *
- * - `send`: it binds the message.
- * - `skip`: the message takes another link, its lane is held, or it is kept back. An event tells the link when that
- *   ends (`reconsider`).
+ * - `send`: the link takes the message now.
+ * - `skip`: the message takes another link, or must wait. The link examines it again only after `reconsider`.
  * - `wait`: no link takes the message at present, and each turn asks again.
  * - `oversized`: only its size keeps the message from a link.
- * - `excluded`: filters stop the message on every way, so it is dropped.
+ * - `excluded`: filters stop the message on every route, so it is dropped.
  */
 type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
 
@@ -60,7 +61,8 @@ type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
  *
  * - The messages of one topic that have passed the same brokers leave a queue in order, apart from those that are too
  *   large.
- * - While the queues of clients wait for the link too, its window alternates between them and the forward queues.
+ * - Ordinary queues use the same window. While they wait for the link too, they and the forward queues get it
+ *   alternately.
  */
 export class LinkForwarder {
   readonly #context: LinkContext;
@@ -69,11 +71,11 @@ export class LinkForwarder {
   readonly #oversized: OversizedForwards;
   /** By the name of the queue. */
   readonly #cursors = new Map<string, ForwardCursor>();
-  /** The link has come this far in the log. A queue whose next message is older has a backlog. */
+  /** The highest log position that the link has passed. A queue whose next message is not beyond it has a backlog. */
   #reachedPosition = 0;
-  /** The positions that the link has examined, for `stepsPerCurrent`. */
+  /** Counts the steps of `#choose`, for `upToDateStepEvery`. */
   #steps = 0;
-  /** The link's window has last gone to forward queues, so the queues of clients come next. */
+  /** The link's window has last gone to forward queues, so ordinary queues come next. */
   #hasServedTopics = false;
   #nowMs = 0;
   #dueMs = Infinity;
@@ -107,11 +109,11 @@ export class LinkForwarder {
 
   /**
    * Binds messages of the queues to the link. Returns the log position of the first message that still waits, or
-   * Infinity. Null: the log accepts nothing now. The cursors have then passed messages that are not bound, so the
-   * caller must drop them.
+   * Infinity if none waits. Returns null if the log accepts no entry now. The cursors have then passed messages that are
+   * not bound, so the caller must drop the cursors.
    *
-   * `keepsLogOrder`: no message may go before an older one. Otherwise a backlog may be overtaken by messages for other
-   * brokers, or by messages that other brokers have published.
+   * `keepsLogOrder`: no message may go before an older one. If false, the link is shared fairly during a backlog, among
+   * the receiving brokers (`#nextPosition`) and among the publishing brokers (`#findOvertaking`).
    */
   forward(queues: readonly ForwardQueue[], keepsLogOrder: boolean, nowMs: number): number | null {
     const link = this.#link.name;
@@ -129,22 +131,24 @@ export class LinkForwarder {
       const needsTurn = cursor.endTurn(queue.messages, nowMs);
       if (needsTurn) this.#dueMs = nowMs;
     }
-    return firstPositionAfter(0, sources);
+    return firstPositionAfter(beforeAll, sources);
   }
 
   /** Prepares the cursor in the queue: moves it back to the skipped messages that may go now. */
   #open(queue: ForwardQueue): Source {
     const { local, demand } = this.#context;
     const cursor = this.#cursorIn(queue.name);
-    cursor.beginTurn(queue.firstPosition, (message, sharedLane) => {
+    const staysSkipped = (message: WaitingForward, sharedLane: string | null): boolean => {
       if (sharedLane !== null) return this.#isHeld(queue, sharedLane);
       const verdict = this.#judge(queue, message);
-      // If a shared lane holds the topic now, the cursor must return and skip it under the lane's name, because the end
-      // of that hold names only the lane.
+      // This message was skipped under its topic's name. If a shared lane holds it now, the cursor must return and skip
+      // it under the lane's name, because `reconsider` will get that name when the hold ends.
       if (verdict === 'skip') return this.#findHeldSharedLane(queue, message) === null;
+      // No event ends a `wait`, so the next turn must ask again.
       if (verdict === 'wait') cursor.noteChange(message.destination);
       return verdict === 'wait';
-    });
+    };
+    cursor.beginTurn(queue.firstPosition, staysSkipped);
     if (local.checksInvariants && !demand.hasMoreChanges)
       for (const { first, sharedLane } of cursor.listUnchanged(queue.firstPosition))
         assert(
@@ -154,7 +158,10 @@ export class LinkForwarder {
     return { queue, cursor, excluded: [] };
   }
 
-  /** Returns the queue's cursor. A new one begins if other messages are kept back than before. */
+  /**
+   * Returns the queue's cursor. If the queue's broker has lost its data, the messages up to `keptThrough` are kept back
+   * for a restore. A cursor is valid for only one such position.
+   */
   #cursorIn(queue: string): ForwardCursor {
     const keptThrough = this.#forwards.kept.get(queue)?.through ?? 0;
     const known = this.#cursors.get(queue);
@@ -173,14 +180,14 @@ export class LinkForwarder {
    * three ways:
    *
    * - No source has a further message.
-   * - A message could go, but the window is full or belongs to the queues of clients. The cursors stay at that message.
+   * - A message could go, but the window is full or belongs to ordinary queues. The cursors stay at that message.
    * - `examinedPerTurnMax` steps are done, and another turn is due at once.
    */
   #choose(sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
     const hasFreeWindow = this.#hasFreeWindow;
     const yieldsToQueues =
       hasFreeWindow && this.#hasServedTopics && this.#context.remoteDemand.isAwaited(this.#link.name);
-    // A free window has been offered to the queues of clients, so topics may have the next one.
+    // Topics yield only once. If they do so now, the next free window is theirs.
     if (hasFreeWindow) this.#hasServedTopics = false;
     const bindings: TopicBinding[] = [];
     for (let left = examinedPerTurnMax; left > 0; left--) {
@@ -197,11 +204,11 @@ export class LinkForwarder {
         const overtaking = keepsLogOrder ? null : this.#findOvertaking(sending, sources);
         bindings.push(this.#reserve(overtaking ?? { message: sending[0]!.cursor.message!, sources: sending }));
         this.#hasServedTopics = true;
-        // The message at the cursors has not gone yet, so they stay. They reach the overtaking one later, and
-        // `#examine` then passes over it.
+        // The cursors stay, because their message has not gone yet. When they reach the overtaking message later,
+        // `#examine` passes over it.
         if (overtaking !== null) continue;
       }
-      // The position itself is not reached yet, because after a retry other sources may still be at this message.
+      // Minus one, because `#sourcesOfCopy` may have left other sources at this message, and they have no backlog.
       this.#reachedPosition = Math.max(this.#reachedPosition, position - 1);
       for (const { cursor } of examined) cursor.advance();
     }
@@ -214,19 +221,18 @@ export class LinkForwarder {
   }
 
   /**
-   * Returns the position of the next message to examine. Usually that is the oldest message, so that a broker with a
-   * backlog catches up, and then shares copies again. One step in `stepsPerCurrent` is for the brokers without a
-   * backlog.
+   * Returns the position of the next message to examine; Infinity: there is none. Usually that is the oldest message, so
+   * that a broker with a backlog catches up, and then shares copies again. `upToDateStepEvery` is the exception.
    */
   #nextPosition(sources: readonly Source[], keepsLogOrder: boolean): number {
-    const isForCurrent = !keepsLogOrder && this.#steps % stepsPerCurrent === 0;
-    const current = isForCurrent ? firstPositionAfter(this.#reachedPosition, sources) : Infinity;
-    return current === Infinity ? firstPositionAfter(0, sources) : current;
+    const servesUpToDate = !keepsLogOrder && this.#steps % upToDateStepEvery === 0;
+    const upToDate = servesUpToDate ? firstPositionAfter(this.#reachedPosition, sources) : Infinity;
+    return upToDate === Infinity ? firstPositionAfter(beforeAll, sources) : upToDate;
   }
 
   /**
    * Returns the sources that share the next copy of that message. The *retry*, the first message of a lane after its
-   * hold, is for one broker alone.
+   * hold, is for one broker alone, so that a further refusal shows which broker lacks room.
    */
   #sourcesOfCopy(sources: readonly Source[], position: number): readonly Source[] {
     const { lanes } = this.#link;
@@ -236,10 +242,10 @@ export class LinkForwarder {
     return retrying === undefined ? at : [retrying];
   }
 
-  /** Returns whether the link sends the message at the cursor. If not, it notes the message where it must. */
+  /** Returns whether the link may send the message at the cursor. Carries out any other `Verdict`. */
   #examine({ queue, cursor, excluded }: Source): boolean {
     const message = cursor.message!;
-    // A message that has overtaken others in this turn `isChosen`. From the next turn on, it `isLeaving`.
+    // Passes over a message that is on its way out of the queue, or has already overtaken others in this turn.
     if (message.isLeaving || cursor.rotation?.isChosen(message) === true) return false;
     if (this.#oversized.has(queue.name, message)) return false;
     // The message must not overtake skipped ones of its topic, whatever its own verdict is.
@@ -277,7 +283,7 @@ export class LinkForwarder {
       return this.#forwards.isExcluded(message, broker) ? 'excluded' : 'wait';
     }
     if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';
-    // A message waits for a while before it returns to a broker that it has passed.
+    // A message that has already passed the remote broker goes back there only after a delay.
     const allowedMs = router.earliestReturnMs(message, link.peer, this.#nowMs);
     if (allowedMs <= this.#nowMs) return 'send';
     this.#dueMs = Math.min(this.#dueMs, allowedMs);
@@ -285,8 +291,8 @@ export class LinkForwarder {
   }
 
   /**
-   * In a backlog, the brokers that have published the messages take turns (`ForwardCursor.rotation`). Returns the copy
-   * that therefore goes before the message at the cursors of `due`; null: none.
+   * In a backlog, `ForwardCursor.rotation` shares the link among the brokers that have published the messages. Returns
+   * the copy that it sends before the message at the cursors of `due`; null: none.
    */
   #findOvertaking(due: readonly Source[], all: readonly Source[]): Copy | null {
     // After a refusal, a lane must begin again with its oldest message, so its messages never overtake.

@@ -1,20 +1,24 @@
 import type { WaitingForward } from '@lockstep/core';
 
-/** Messages that one turn assigns to groups, and that it examines to find the oldest of each group. */
+/** Limits two kinds of work in one turn of the event loop: assigning messages to groups, and searching in groups. */
 const examinedPerTurnMax = 2500;
 /** Each group reads the whole queue, so further origins join the last group. */
 const groupsMax = 16;
-/** About what a transfer needs on the line besides its message. */
+/** About how many bytes the link's protocol adds to each message. */
 const transferBytes = 300;
 
-/** The origins whose messages keep their order among each other. With `from` above `last`, none of them waits. */
+/** Brokers whose published messages must stay in order among each other, and so have one share of the link. */
 interface Group {
-  /** Its messages that wait are between these positions, both included. */
+  /** The group's waiting messages lie between these log positions, both included. The range can be empty. */
   from: number;
   last: number;
-  /** The value of `OriginRotation.#progress` at which its next message is due. */
+  /** The time on `OriginRotation.#byteClock` at which the group's next message is due. */
   dueAt: number;
 }
+
+const emptyRange = { from: 1, last: 0 };
+/** The origin of the messages that were published at this broker. No broker has this id. */
+const localOrigin = '';
 
 /** A forward queue, as one link reads it. */
 export interface QueueReading {
@@ -24,9 +28,9 @@ export interface QueueReading {
   isOutOfOrder(message: WaitingForward): boolean;
 }
 
-/** Returns the broker at which the message was published; empty: this one. */
+/** Returns the broker at which the message was published. */
 function originOf({ path }: WaitingForward): string {
-  return path[0] ?? '';
+  return path[0] ?? localOrigin;
 }
 
 /**
@@ -36,8 +40,9 @@ function originOf({ path }: WaitingForward): string {
  * Invariant: no message overtakes one of its own origin or of its own topic. Origins that publish to the same topic
  * therefore form one group, and only the oldest message of a group is ever chosen.
  *
- * For example, Nice keeps the prices p1 to p900 of Paris for Lyon, with 4 KB each. Its own alerts a1 to a20 follow,
- * with 100 bytes each. The link sends p1, a1 to a11, p2, a12 to a20, p3, p4 and so on.
+ * For example, the queue for Lyon has the prices p1 to p900 from Paris, with 4 KB each. The alerts a1 to a20 from Nice
+ * follow, with 100 bytes each. With `transferBytes`, a price costs as much as 11 alerts, so the link sends p1, a1 to
+ * a11, p2, a12 to a20, p3, p4 and so on.
  *
  * The link reads the queue in the order of log positions. Before it sends a message, it asks `findOvertaking` for one
  * that goes first, and reports its choice to `noteChosen`. A *turn* is one pass of the event loop, and ends with
@@ -48,15 +53,15 @@ export class OriginRotation {
   /** Invariant: each group of `#groupOfOrigin` is in this list, which has at most `groupsMax` groups. */
   #groups: Group[] = [];
   readonly #groupOfOrigin = new Map<string, Group>();
-  /** One of the origins of each topic. Null: all messages so far have the same origin. */
+  /** One origin of each topic, to find origins that share a topic. Null until a second origin appears. */
   #originOfTopic: Map<string, string> | null = null;
   /** The messages before this position belong to groups. */
   #assignedBefore = 0;
   /**
-   * A virtual clock in bytes: how much a group has sent that has never run out of messages. No group is due before it,
-   * so a group saves up no share while it has no messages.
+   * A virtual clock that counts bytes, as in fair queueing: the `dueAt` of the group that has sent last. No group counts
+   * as due before this time, so a group saves up no share while it has no messages.
    */
-  #progress = 0;
+  #byteClock = 0;
   /** The positions that the link has chosen in this turn. The queue still has them. */
   readonly #chosen = new Set<number>();
   /** The messages that `#findOldest` may still pass over in this turn. */
@@ -66,25 +71,25 @@ export class OriginRotation {
     this.#queue = queue;
   }
 
-  /** The topics that it remembers, including those whose messages are gone. */
+  /** The number of remembered topics, including those whose messages are gone. */
   get topicCount(): number {
     return this.#originOfTopic?.size ?? 0;
   }
 
   /**
-   * Call it when the link has proposed to take the chosen messages from the queue. It assigns new messages to groups.
-   * False: more messages have to be assigned in the next turn.
+   * Assigns new messages to groups. Call it when the link has proposed to take the chosen messages from the queue.
+   * Returns true if it has stopped before the end of the queue, and so needs another turn.
    */
   endTurn(): boolean {
     this.#chosen.clear();
     this.#searchStepsLeft = examinedPerTurnMax;
     for (let left = examinedPerTurnMax; left > 0; left--) {
       const message = this.#queue.next(this.#assignedBefore);
-      if (message === null) return true;
+      if (message === null) return false;
       this.#assignedBefore = message.position + 1;
       this.#assign(message);
     }
-    return false;
+    return true;
   }
 
   /** A message has returned to the queue, or may be tried again. */
@@ -98,8 +103,8 @@ export class OriginRotation {
     // A single group shares the link with nobody, so its bytes need not be counted.
     if (group === undefined || this.#groups.length === 1) return;
     this.#chosen.add(message.position);
-    this.#progress = this.#dueAtOf(group);
-    group.dueAt = this.#progress + message.bytes + transferBytes;
+    this.#byteClock = this.#dueAtOf(group);
+    group.dueAt = this.#byteClock + message.bytes + transferBytes;
   }
 
   isChosen({ position }: WaitingForward): boolean {
@@ -107,8 +112,8 @@ export class OriginRotation {
   }
 
   /**
-   * Returns the message of another group that goes before the link's next one; null: none does. Of the groups that are
-   * due strictly before that of `next`, and whose oldest message may be sent, the earliest wins.
+   * Returns a message that must go before `next`, the link's next message in log order; null: there is none. A group can
+   * overtake if it is due before the group of `next`, and its oldest message may be sent. The earliest such group wins.
    */
   findOvertaking(next: WaitingForward, maySend: (message: WaitingForward) => boolean): WaitingForward | null {
     const own = this.#groupOfOrigin.get(originOf(next));
@@ -125,9 +130,8 @@ export class OriginRotation {
   }
 
   /**
-   * A message for several brokers waits in several forward queues, and one copy on the link can serve them all. If the
-   * link sends the message ahead of older ones in another queue, this queue shares the copy only if the message is the
-   * oldest of its group here.
+   * Whether the message is the oldest of its group, and so may overtake other groups. The link asks this when another
+   * forward queue sends the same message early, because one copy could then serve this queue too.
    */
   hasAsOldest(message: WaitingForward): boolean {
     const group = this.#groupOfOrigin.get(originOf(message));
@@ -135,7 +139,7 @@ export class OriginRotation {
   }
 
   #dueAtOf(group: Group): number {
-    return Math.max(group.dueAt, this.#progress);
+    return Math.max(group.dueAt, this.#byteClock);
   }
 
   /**
@@ -162,9 +166,8 @@ export class OriginRotation {
     const { destination, position } = message;
     const origin = originOf(message);
     const known = this.#groupOfOrigin.get(origin);
-    // The second origin has appeared, and no topics are recorded yet.
-    if (known === undefined && this.#groups.length > 0 && this.#originOfTopic === null)
-      return this.#restartWithTopics();
+    const isSecondOrigin = known === undefined && this.#groups.length > 0 && this.#originOfTopic === null;
+    if (isSecondOrigin) return this.#restartWithTopics();
     const group = known ?? this.#addOrigin(origin);
     extend(group, position, position);
     const other = this.#originOfTopic?.get(destination);
@@ -184,7 +187,7 @@ export class OriginRotation {
   }
 
   #addOrigin(origin: string): Group {
-    if (this.#groups.length < groupsMax) this.#groups.push({ from: 1, last: 0, dueAt: 0 });
+    if (this.#groups.length < groupsMax) this.#groups.push({ ...emptyRange, dueAt: 0 });
     const group = this.#groups.at(-1)!;
     this.#groupOfOrigin.set(origin, group);
     return group;
@@ -200,6 +203,7 @@ export class OriginRotation {
 
 /** Widens the group's range to include these positions. */
 function extend(group: Group, from: number, last: number): void {
-  group.from = group.from > group.last ? from : Math.min(group.from, from);
+  const isEmpty = group.from > group.last;
+  group.from = isEmpty ? from : Math.min(group.from, from);
   group.last = Math.max(group.last, last);
 }

@@ -5,12 +5,14 @@ import type { Link } from '../protocol/link.ts';
 import { sizeOf } from './unstored-buffer.ts';
 
 /**
- * Routes the messages that are not stored. They have no numbers and arrive at most once: a message that no link takes
- * now is dropped and counted.
+ * Routes the topic messages that are not stored in the log. They arrive at most once: a message that no link can take
+ * now is dropped. `send` counts that drop, except for a full outbox, which counts its own drops.
  *
- * For example, a hub receives such a message for the hub, Lyon and Nice. `receive` delivers it to the hub's
- * subscribers, and relays it for the other two. `UnstoredMessages` notes its place among the stored messages, and
- * calls `send`. That puts one copy into the outbox of each link, addressed to the brokers behind that link.
+ * For example, a hub receives such a message for the hub, Lyon and Nice:
+ *
+ * 1. `receive` delivers it to the hub's subscribers, and gives it to `UnstoredMessages.relay` for the other two.
+ * 2. `UnstoredMessages` notes the message's place among the stored messages (`after`), and calls `send`.
+ * 3. `send` puts one copy into the outbox of each link, addressed to the brokers behind that link.
  */
 export class UnstoredRouter {
   readonly #context: LinkContext;
@@ -59,6 +61,7 @@ export class UnstoredRouter {
     for (const [link, to] of targetsByLink) {
       const copy = to.length === message.to.length ? message : { ...message, to };
       const isBuffered = outboxes.get(link.name)!.addUnstored({ message: copy, after, state });
+      // An outbox without room has counted the drop itself, and a dropped message uses none of the link's rate.
       if (isBuffered) link.spendRate(bytes, nowMs);
     }
   }
