@@ -8,7 +8,10 @@ import type { ReconnectDelay } from './reconnect-timer.ts';
  * they wait together. The first one that is sent again is the lane's *retry*.
  */
 export interface Lane {
-  /** For a *shared lane*, the list of the topics and patterns that feed a full queue of the remote broker. */
+  /**
+   * The lane's name, which is normally its one destination. The topics and patterns that feed one full queue of the
+   * remote broker wait together as a *shared lane*, whose name is the list of them all.
+   */
   readonly destination: string;
   /** The broker to which a topic's messages or replies are addressed; `unaddressed` for a queue. */
   readonly addressee: string;
@@ -17,9 +20,9 @@ export interface Lane {
 /** The addressee of a queue's lane. No broker has this id. */
 export const unaddressed = '';
 
-/** A lane whose messages the remote broker refuses. */
-export interface RefusedLane extends Lane {
-  /** The destination of the refused message, also in a shared lane. */
+/** A report for operators on a lane whose messages the remote broker refuses. */
+export interface RefusedLane extends Pick<Lane, 'addressee'> {
+  /** The destination of the refused message. */
   readonly destination: string;
   /** The topics and patterns of a shared lane; absent: the lane has one destination. */
   readonly topics?: readonly string[];
@@ -33,9 +36,7 @@ export interface OpenTransfers {
   readonly series: object;
   /** The transfers up to this number are *settled*: the receiver's answer for them is committed here. */
   readonly settled: number;
-  /**
-   * The highest number that a *chosen* message has or will get. The link chooses a message before the log numbers it.
-   */
+  /** The highest number in use, including those that the log has yet to give to messages that the link has chosen. */
   readonly last: number;
 }
 
@@ -43,14 +44,13 @@ export interface OpenTransfers {
 const staleMs = 5000;
 /** Shortest time between two searches for pauses that have ended. */
 const searchEveryMs = 20;
-/** How many lanes of one addressee may send a second or later retry within the shortest pause. */
+/** The *retry budget*: how many repeated retries each addressee gets in the time of one usual pause. */
 const retriesPerPause = 50;
-/** Each retry that passes allows this many more. */
+/** Each retry that the remote broker stores adds this many retries to the budget. */
 const retriesPerStoredRetry = 2;
 /**
- * With more held lanes than this, retries take no turns, and a lane without messages is forgotten after `staleMs`
- * instead of after the longest pause. Only a retry shows whether a lane's messages have expired. Without this limit,
- * new topics could add lanes faster than the old lanes end.
+ * With more lanes than this, the retry budget does not apply, and idle lanes are forgotten sooner. A lane is forgotten
+ * only after it was allowed to retry, so under the budget new topics could add lanes faster than old lanes end.
  */
 const crowdedFrom = 25_000;
 
@@ -76,14 +76,11 @@ interface Hold extends Lane {
   /** The destination of the message whose refusal has last stopped the lane. */
   refusedDestination: string;
   recovery: Recovery;
-  /** While `growing`, the number of messages in the present round. Before that, the number for the first such round. */
+  /** The number of messages in the present or next `growing` round. */
   roundSize: number;
   /** How many more messages the link may choose in this round. The lane is *held* while there are none. */
   messagesLeft: number;
-  /**
-   * The length of the last pause; null: the lane has had none. A topic message for several brokers is one transfer, a
-   * *common copy*. Its refusal does not show which of them lacks room, and so causes no first pause.
-   */
+  /** The length of the last pause; null: the lane has had none. */
   pauseMs: number | null;
   /** When the pause ends, or has ended. */
   retryAtMs: number;
@@ -109,6 +106,9 @@ interface Hold extends Lane {
  *
  * A topic that feeds several full queues is in several lanes. Its messages wait while any of them is held, and count
  * towards the rounds of all.
+ *
+ * A topic message for several brokers is one transfer, a *common copy*. Its refusal does not show which broker lacks
+ * room. It therefore stops the lanes of all these brokers, but causes no first pause: each lane retries separately.
  */
 export class HeldLanes {
   readonly #pause: ReconnectDelay;
@@ -117,24 +117,24 @@ export class HeldLanes {
   readonly #holds = new Map<string, Map<string, Hold>>();
   /** The shared lanes among `#holds`, by their topics and patterns. */
   readonly #shared = new DestinationIndex<Hold>();
-  /**
-   * A held lane passes these three in order. It is stopped until the next `advance`. It is then settling until its
-   * transfers have their answers. After a refusal, it is finally pausing until `retryAtMs`.
-   */
+  /** The first stage of a held lane: it has stopped, and `advance` has not seen it yet. */
   readonly #stopped = new Set<Hold>();
+  /** The second stage: the lane waits for the answers to the transfers that were open when `advance` first saw it. */
   readonly #settling = new Map<Hold, OpenTransfers>();
+  /** The third stage, only after a refusal: the lane waits until its `retryAtMs`. */
   readonly #pausing = new Set<Hold>();
-  /** How many more paused lanes of each addressee may send a retry before `#allowedUntilMs`. */
-  readonly #allowedRetries = new Map<string, number>();
-  #allowedUntilMs = 0;
+  /** What is left of each addressee's retry budget, which is renewed at `#budgetEndMs`. Absent: all of it. */
+  readonly #retryBudgets = new Map<string, number>();
+  #budgetEndMs = 0;
+  /** When `advance` has last searched for ended pauses and old lanes; -Infinity: never. */
   #searchedMs = -Infinity;
   /** When `advance` is due even if no transfer is settled; Infinity: no lane is held. */
   dueMs: number = Infinity;
 
   /**
    * `pause`: the usual first pause (`ms`), and the longest one (`msMax`). `roundMax`: once a lane's round would exceed
-   * this many messages, the lane sends without rounds. With null it never has rounds, and each refusal counts as that
-   * of a retry.
+   * this many messages, the lane sends without rounds. Null: lanes have no rounds at all, and each refusal is treated
+   * as a refused retry.
    */
   constructor(pause: ReconnectDelay, roundMax: number | null) {
     this.#pause = pause;
@@ -151,15 +151,15 @@ export class HeldLanes {
   }
 
   /**
-   * The remote broker has refused a transfer for these addressees. `shared`: the lanes that its refusal names. For each
-   * addressee, this stops those of the named lanes that have the destination, or else the destination's own lane.
+   * The remote broker has refused a message of the destination for these addressees. `shared`: the shared lanes that
+   * the refusal names. For each addressee, the named lanes stop. If there are none, the destination's own lane stops.
    */
   noteRefusal(destination: string, addressees: readonly string[], nowMs: number, shared: readonly Lane[] = []): void {
     for (const addressee of addressees) {
       const holdOf = (lane: string): Hold =>
         this.#find(lane, addressee) ?? this.#add(lane, addressee, destination, nowMs);
       const named = shared.filter((lane) => lane.addressee === addressee).map((lane) => holdOf(lane.destination));
-      // A lane without the refused message would not keep the link from sending that message again at once.
+      // A named lane counts only if the destination is in it. Otherwise nothing would hold the refused message back.
       const holds = this.#findAll(destination, addressee).filter((hold) => named.includes(hold));
       for (const hold of holds.length > 0 ? holds : [holdOf(destination)])
         this.#refuse(hold, destination, addressees.length > 1, nowMs);
@@ -176,7 +176,7 @@ export class HeldLanes {
     if (hold.recovery === 'growing') hold.roundSize = Math.max(resumedRoundMin, hold.roundSize >> 1);
     else if (hold.recovery === 'unlimited') hold.roundSize = resumedRoundMin;
     if (isCommonCopy) {
-      // The separate retries of its brokers will show which of them lacks room, so they need no long pause.
+      // This lane's broker may not be the one that lacks room, so an earlier long pause is cut to the usual one.
       if (hold.pauseMs !== null) hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
       hold.retryAtMs = nowMs + (hold.pauseMs ?? 0);
     } else {
@@ -258,12 +258,12 @@ export class HeldLanes {
   }
 
   /**
-   * Lists the lanes whose retry has not passed yet. Lanes without a pause are left out, because their refusal may have
-   * been for another broker.
+   * Lists the lanes whose retry has not been stored yet. A lane that only a common copy has stopped is left out,
+   * because that refusal may have been for another broker.
    */
   list(nowMs: number): readonly RefusedLane[] {
     return [...this.#all()]
-      .filter((hold) => (hold.pauseMs !== null || hold.pendingRefusal !== null) && awaitsRetry(hold, nowMs))
+      .filter((hold) => hasOwnRefusal(hold) && awaitsRetry(hold, nowMs))
       .map(({ refusedDestination: destination, addressee, retryAtMs: retryMs, topics }) => ({
         destination,
         addressee,
@@ -290,34 +290,33 @@ export class HeldLanes {
   }
 
   #handleStoredRetry(hold: Hold): void {
-    // Only a common copy was refused, and this lane's own retry has passed at once. So it was another of the copy's
-    // brokers that lacked room.
+    // A lane without a pause was stopped only by a common copy. Its own retry is stored, so another broker lacked room.
     if (hold.pauseMs === null) return this.#forget(hold);
-    this.#allowRetries(hold.addressee, retriesPerStoredRetry);
-    // A paused lane that waits for its turn may use these retries at once.
+    this.#addToBudget(hold.addressee, retriesPerStoredRetry);
+    // Paused lanes may be waiting for that budget, so `advance` is due at once.
     if (this.#pausing.size > 0) this.dueMs = 0;
   }
 
   /**
    * Ends the pauses that are over. A full broker refuses all its topics, and the retries of thousands of lanes would
-   * fill a slow line, so the lanes take turns. A lane's first retry does not wait for its turn, because its refusal may
+   * fill a slow line, so they are limited by the retry budget. A lane's first retry is exempt, because its refusal may
    * have had a brief cause. Returns when the next pause can end.
    */
   #endPauses(nowMs: number, released: Lane[]): number {
-    if (nowMs >= this.#allowedUntilMs) {
-      this.#allowedRetries.clear();
-      this.#allowedUntilMs = nowMs + this.#pause.ms;
+    if (nowMs >= this.#budgetEndMs) {
+      this.#retryBudgets.clear();
+      this.#budgetEndMs = nowMs + this.#pause.ms;
     }
     let nextMs = Infinity;
     for (const hold of this.#pausing) {
       // Only refused retries make a pause longer than the usual first one.
       const wasRetryRefused = hold.pauseMs! > this.#pause.ms;
-      const takesTurns = wasRetryRefused && this.#pausing.size <= crowdedFrom;
+      const needsBudget = wasRetryRefused && this.#pausing.size <= crowdedFrom;
       if (hold.retryAtMs > nowMs) nextMs = Math.min(nextMs, hold.retryAtMs);
-      else if (takesTurns && this.#allowedRetries.get(hold.addressee) === 0)
-        nextMs = Math.min(nextMs, this.#allowedUntilMs);
+      else if (needsBudget && this.#retryBudgets.get(hold.addressee) === 0)
+        nextMs = Math.min(nextMs, this.#budgetEndMs);
       else {
-        if (takesTurns) this.#allowRetries(hold.addressee, -1);
+        if (needsBudget) this.#addToBudget(hold.addressee, -1);
         this.#pausing.delete(hold);
         hold.retryAtMs = nowMs;
         released.push(this.#beginRound(hold));
@@ -326,13 +325,13 @@ export class HeldLanes {
     return nextMs;
   }
 
-  #allowRetries(addressee: string, more: number): void {
-    this.#allowedRetries.set(addressee, (this.#allowedRetries.get(addressee) ?? retriesPerPause) + more);
+  #addToBudget(addressee: string, more: number): void {
+    this.#retryBudgets.set(addressee, (this.#retryBudgets.get(addressee) ?? retriesPerPause) + more);
   }
 
   /**
    * Forgets the lanes that have not been refused for a long time. Returns when the next lane may be forgotten. A lane
-   * that is held now is never forgotten, and is looked at again after `staleMs`.
+   * that is held now is not forgotten, and is checked again after `staleMs`.
    */
   #forgetOld(nowMs: number, released: Lane[]): number {
     const keptMs = this.size > crowdedFrom ? 0 : this.#pause.msMax;
@@ -374,10 +373,10 @@ export class HeldLanes {
    * Adds a hold that does not limit its lane yet. The lane is shared if its name is not the refused destination itself.
    * That name is then a list of topics and patterns, which `splitComposite` takes apart.
    */
-  #add(destination: string, addressee: string, refusedDestination: string, nowMs: number): Hold {
-    const topics = destination === refusedDestination ? null : splitComposite(destination);
+  #add(name: string, addressee: string, refusedDestination: string, nowMs: number): Hold {
+    const topics = name === refusedDestination ? null : splitComposite(name);
     const hold: Hold = {
-      destination,
+      destination: name,
       addressee,
       topics,
       refusedDestination,
@@ -391,7 +390,7 @@ export class HeldLanes {
       pendingRefusal: null,
     };
     for (const topic of topics ?? []) this.#shared.add(topic, hold);
-    this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(destination, hold));
+    this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(name, hold));
     this.dueMs = Math.min(this.dueMs, nowMs + this.#pause.msMax);
     return hold;
   }
@@ -414,6 +413,11 @@ export class HeldLanes {
 function hasAnswers(awaited: OpenTransfers, present: OpenTransfers): boolean {
   // A chosen message that was gone before the log numbered it gets no number, so `last` can fall.
   return awaited.series !== present.series || present.settled >= Math.min(awaited.last, present.last);
+}
+
+/** Whether a message for this lane's broker alone was refused, and not only common copies. */
+function hasOwnRefusal({ pauseMs, pendingRefusal }: Hold): boolean {
+  return pauseMs !== null || pendingRefusal !== null;
 }
 
 /** Whether the lane's retry is still to come, or has been due for less than `staleMs`. */

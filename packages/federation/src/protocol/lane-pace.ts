@@ -1,20 +1,26 @@
 import type { ReconnectDelay } from './reconnect-timer.ts';
 
+/** A pause is *short* if it is below the usual pause, which is `ReconnectDelay.ms`. This is the shortest one. */
 const shortPauseMsMin = 20;
-/** A shorter pause must raise the lane's rate by this factor. Otherwise it only causes more refusals. */
+/** Halving the pause must raise the lane's rate by this factor. Otherwise it only causes more refusals. */
 const gainMin = 1.2;
-/** More than a shortening undoes, so that chance does not lead to ever shorter pauses. */
+/**
+ * A pause grows by this factor if its halving has gained nothing. The factor is above 2, so that chance does not lead
+ * to ever shorter pauses.
+ */
 const lengthening = 2.5;
-/** A short pause grows by this factor after a refused retry, so that it is back at the usual length after three. */
+/** A short pause grows by this factor after a refused retry: 20, 80, 320 ms, and then the usual pause. */
 const shortBackoff = 4;
 /**
- * A lane that gains nothing from a short pause *rests*: it keeps the usual pause for some cycles. Each further rest has
- * this many times more cycles, up to the limit.
+ * A lane whose short pause has grown back to the usual one *rests*: it tries no shorter pause for some cycles. Its
+ * successive rests last 4, 16 and then 32 cycles.
  */
 const restGrowth = 4;
 const restCyclesMax = 32;
 /** A lane ends its rest at once if its rate grows by this factor. */
 const recoveryGain = 1.5;
+/** There is no earlier rate to compare with. */
+const noRate = 0;
 
 /**
  * Chooses the pauses of a *lane*: the messages of one destination on a link. When the receiver refuses one for lack of
@@ -33,16 +39,15 @@ const recoveryGain = 1.5;
  * A lane whose retries are all refused never has a short pause.
  */
 export class LanePace {
-  /**
-   * The first pause, and the limit up to which it doubles while retries are refused. A *short* pause is below the
-   * first.
-   */
+  /** The usual pause (`ms`), and the limit (`msMax`) up to which it doubles while retries are refused. */
   readonly #usual: ReconnectDelay;
   #cycleStartMs = 0;
   /** The messages of this cycle that were sent and not refused. */
   #stored = 0;
-  /** The rate before the last cycle's pause was halved, in messages per millisecond; 0 if that pause was not halved. */
-  #rateToBeat = 0;
+  /**
+   * If this cycle's pause is a halved one, the rate of the cycle before, in messages per millisecond. Else `noRate`.
+   */
+  #rateToBeat = noRate;
   /** The length of the last rest, and how much of it is left. */
   #restCycles = 1;
   #restCyclesLeft = 0;
@@ -71,20 +76,21 @@ export class LanePace {
     const rateToBeat = this.#rateToBeat;
     this.#cycleStartMs = refusedMs;
     this.#stored = 0;
-    this.#rateToBeat = 0;
+    this.#rateToBeat = noRate;
 
     if (lastMs === null) return ms;
     if (wasRetryRefused) {
       const wasShort = lastMs < ms;
-      // After a usual or longer pause, the queue is still full, so the pause doubles.
-      return wasShort ? this.#lengthen(shortBackoff * lastMs, rateToBeat) : Math.max(ms, Math.min(2 * lastMs, msMax));
+      if (wasShort) return this.#lengthen(shortBackoff * lastMs, rateToBeat);
+      // The queue is still full after a usual or longer pause, so the pause doubles.
+      return Math.max(ms, Math.min(2 * lastMs, msMax));
     }
-    // The queue has room again after a long time.
+    // The retry was stored after a long pause, so the queue has room again.
     if (lastMs > ms) return ms;
     const hasGainedNothing = rate < gainMin * rateToBeat;
     if (hasGainedNothing) return this.#lengthen(lengthening * lastMs, rateToBeat);
     // A halving has paid off, so the next rest is a short one again.
-    if (rateToBeat > 0) this.#restCycles = 1;
+    if (rateToBeat > noRate) this.#restCycles = 1;
     return this.#halveUnlessResting(lastMs, rate);
   }
 
@@ -105,7 +111,7 @@ export class LanePace {
     this.#restCycles = Math.min(restGrowth * this.#restCycles, restCyclesMax);
     this.#restCyclesLeft = this.#restCycles;
     // Without an earlier rate to compare with, the rest lasts for all its cycles.
-    this.#recoveredRate = rateToBeat === 0 ? Infinity : recoveryGain * rateToBeat;
+    this.#recoveredRate = rateToBeat === noRate ? Infinity : recoveryGain * rateToBeat;
     return this.#usual.ms;
   }
 }

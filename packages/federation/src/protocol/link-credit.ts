@@ -132,8 +132,8 @@ export class GrantedCredit {
   }
 
   /**
-   * Returns the new limit; null while the remote broker has more than half of its credit left, so that not every
-   * message causes a grant.
+   * Returns the new limit, or null if no grant is due. A grant is due once the sender has at most half of the credit
+   * that it could have, so that not every message causes a grant.
    */
   updateLimit(capacity: ReceiverCapacity): number | null {
     const { creditKey, freeCapacity, forwardable, arriving, queueRoom } = capacity;
@@ -167,6 +167,7 @@ const extraMax = 4000;
  * credit doubles. Otherwise it halves. Clients that finish nothing thus get no more than their capacity.
  */
 class ExtraCredit {
+  /** The extra credit. */
   messages = 0;
   /** The received messages that are in the log, and an estimate of those that clients have finished. */
   #stored = 0;
@@ -175,25 +176,30 @@ class ExtraCredit {
   #start = { stored: 0, finished: 0, limit: 0 };
   #haveClientsWaited = false;
 
-  /** Takes the present counts. True: the sample is over, and the caller must begin the next one. */
+  /**
+   * `stored`: the received messages that are in the log. Returns true if the sample is over. `messages` has then been
+   * adjusted, and the caller must call `beginSample`.
+   */
   adjust(stored: number, { freeCapacity, totalCapacity }: ReceiverCapacity): boolean {
     const start = this.#start;
     this.#stored = stored;
-    // All stored messages, less those that still use capacity. A consumer that the dispatcher does not serve yet has no
-    // free capacity although it holds no messages, so the difference can be negative. Local messages use capacity too,
-    // and forwarded ones count as finished. It matters only whether the estimate has risen during the sample.
-    this.#finished = Math.max(0, stored - (totalCapacity - freeCapacity));
+    // A stored message counts as finished unless it uses the clients' capacity. That is rough: local messages use
+    // capacity too, and so the difference can be negative. It matters only whether the estimate rises during the
+    // sample.
+    const usedCapacity = totalCapacity - freeCapacity;
+    this.#finished = Math.max(0, stored - usedCapacity);
     // `freeCapacity` is what remains after all local messages are delivered. If half of the capacity is still free
     // although the clients have finished more messages, they work faster than messages arrive.
     const isHalfFree = totalCapacity > 0 && freeCapacity * 2 >= totalCapacity;
     if (isHalfFree && this.#finished > start.finished) this.#haveClientsWaited = true;
 
     if (stored < start.limit) return false;
-    // A sample that began without unused credit must still see one more message. Otherwise each call would end a
-    // sample, and halve the extra credit. Only the empty first sample ends at once, so that the next has the first
+    // A sample must see at least one message. Otherwise, while the sender has no credit, each call would end a sample
+    // and halve the extra credit. The exception is the time before the first message, so that a sample gets the first
     // limit.
     const hasSeenNothing = stored === start.stored;
-    if (hasSeenNothing && stored > 0) return false;
+    const isBeforeFirstMessage = stored <= 0;
+    if (hasSeenNothing && !isBeforeFirstMessage) return false;
     this.messages = this.#haveClientsWaited
       ? Math.min(Math.max(totalCapacity, this.messages * 2), extraMax)
       : Math.floor(this.messages / 2);

@@ -14,7 +14,9 @@ type SendAction =
 
 /** The part of `GapReporter` that learns of each message before it is written. */
 interface OutboxGaps {
+  /** Tells the message's brokers of earlier messages that they have missed. */
   reportBefore(link: string, message: ForwardedMessage): void;
+  /** Notes a non-stored message, which is lost if the connection breaks now. */
   noteCarried(link: string, message: ForwardedMessage): void;
 }
 
@@ -22,8 +24,11 @@ interface OutboxGaps {
 const recordsPerReadMax = 64;
 
 /**
- * What a link has yet to write to its connection, in order. There are three kinds: messages of the protocol (`send`),
- * stored messages by their number in the link's series (`sendBound`), and topic messages that are not stored.
+ * What a link has yet to write to its connection, in order. There are three kinds of action:
+ *
+ * - `send`: a message of the link's protocol.
+ * - `sendBound`: a stored message, by its number in the link's *series* of consecutive numbers. It goes as `handOver`.
+ * - `sendUnstored`: topic messages that are not stored in the log. Each goes as `pass`.
  *
  * Invariants:
  *
@@ -33,10 +38,6 @@ const recordsPerReadMax = 64;
  *
  * For example, a client subscribes to /topic/answers, and then sends a request. The subscription will be in batch 4, so
  * the request is held until then. Otherwise the reply could find no subscriber at the other broker, and be lost.
- *
- * A *series* is the consecutive numbers of the link's stored messages, and a message is *bound* from its numbering
- * until the receiver's answer is logged. On the connection, a stored message is a `handOver`, and a non-stored one a
- * `pass`.
  */
 export class LinkOutbox {
   readonly #link: string;
@@ -103,12 +104,9 @@ export class LinkOutbox {
   }
 
   /**
-   * Adds an action. A client's message is held while `awaitedBatch`, which has all subscriptions to topics that this
-   * broker knows now, is beyond `sentBatch`. Most messages of the protocol are never held, so the announcement itself
-   * can pass.
-   *
-   * `progress` is null if the link announces nothing. Once a message is held, all later stored and non-stored messages
-   * are held behind it.
+   * Adds an action. A client's message is held until `awaitedBatch` is sent, which has all subscriptions to topics that
+   * this broker knows now. Messages of the protocol are not held, apart from `begin` and `end`, so the announcement
+   * itself can pass. `progress` is null if the link announces nothing.
    */
   push(action: SendAction): void {
     const progress = this.#demand.neighbours.progressOf(this.#link);
@@ -144,11 +142,11 @@ export class LinkOutbox {
       const bound = state.seriesOf(this.#link);
       // The replicated state has the message's log position, but not its bytes.
       const copy = bound?.at(number);
-      // The message was settled while it waited here, so the receiver has it.
+      // The receiver's answer to an earlier transfer of this message was committed while it waited here.
       if (copy === undefined) continue;
       if (checksInvariants)
         assert(compareSeries(bound!.id, series) === 0, 'a transfer carries the message of its own series');
-      // The non-stored messages that were published before a topic's message go first.
+      // The non-stored messages that were published before a topic's message go first. If one is not ready, all wait.
       const isOfTopic = copy.forward !== null;
       if (isOfTopic && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
 

@@ -23,34 +23,34 @@ import type { SendWindow } from './send-window.ts';
 
 interface DisconnectCause {
   /** The number of the transfer that the remote broker could not read. */
-  readonly refused?: number | null;
+  readonly unreadableNumber?: number | null;
   /** The cause will not go away soon, so the next attempt waits as long as possible. */
   readonly isLasting?: boolean;
 }
 
 /**
- * One end of a link between two logical brokers, on the master. `step` takes events and returns actions; its caller has
- * the connections, the log and the clock. This class handles the connection and the demand. `OutgoingMessages` and
- * `IncomingMessages` transfer the messages.
+ * One end of a link between two brokers. It is a state machine on the broker's master node: `step` takes events and
+ * returns actions, and the caller has the connections, the replicated log and the clock. This class handles the
+ * connection, and the *demand*: the destinations that each broker wants. `OutgoingMessages` and `IncomingMessages`
+ * transfer the messages.
  *
  *   waiting  ->  connecting  ->  greeting  ->  open      Each failure leads back to `waiting`, and `pause` to `paused`.
  *
- * For example, Paris connects to Lyon, and both send `hello`. Lyon announces its *demand* for /queue/jobs, and grants
- * *credit* for 10 messages. Paris begins its *series* of numbers, and may then *bind* 10 messages to the link, as far
- * as its *window*, its own limit on unconfirmed messages, is free. If Lyon refuses one, the *lane* of that destination
- * pauses, and the others go on.
+ * For example, Paris sends jobs to Lyon:
  *
- * - Demand says that a broker wants a destination. A *route* is demand with the path to that broker.
- * - A message is first *chosen* for the link, and *reserves* its credit and its place in the window. The log then binds
- *   it: it gives it the next number of the series. The link sends it after that commit, and the message is *settled*
- *   when the receiver's answer is committed too.
- * - After its pause, a lane sends in *rounds* of 1, 2, 4 and more messages, and waits for the answers after each. It is
- *   *held* while it may send nothing.
- * - A *bridge* plays the remote end of a link to another product.
+ * 1. Paris connects, and both send `hello`.
+ * 2. Lyon announces its demand for /queue/jobs, and grants *credit*: Paris may send 10 messages of that queue.
+ * 3. Paris chooses a job, and reserves credit for it. The job also takes a place in the link's *window*, which is the
+ *    sender's own limit on unconfirmed messages.
+ * 4. The log *binds* the job to the link: it gives the job the next number of the link's *series*. Paris sends the job.
+ * 5. Lyon answers. Once Paris has committed that answer, the job is *settled*.
+ *
+ * If Lyon refuses a job, only the messages of that destination, its *lane*, are held back for a while (`HeldLanes`). On
+ * a link to another product, a local *bridge* plays the remote end.
  *
  * Invariants:
  *
- * - The link is `open` exactly while `#peer` is set, and only then are routes over it known.
+ * - The link is `open` exactly while `#peerHello` is set, and only then is demand over it known.
  * - Credit and demand end with the connection. The next one continues from what both sides have committed.
  */
 export class Link<M> implements LinkCapacity {
@@ -62,7 +62,7 @@ export class Link<M> implements LinkCapacity {
   #incoming: IncomingMessages<M>;
   readonly #reconnectTimer: ReconnectTimer;
   /** The queues that take this link without demand; null: there are none. */
-  readonly #statics: LinkFilter | null;
+  readonly #staticQueues: LinkFilter | null;
   readonly #rateLimit: RateLimit;
   /** When the rate limit allows the next message. */
   #rateLimitedUntilMs = 0;
@@ -70,24 +70,24 @@ export class Link<M> implements LinkCapacity {
   #nowMs: number;
   #state: LinkPhase = 'waiting';
   /** The remote broker's hello on this connection. */
-  #peer: LinkHello | null = null;
-  /** The broker that has last sent a hello, for operators. */
-  #lastPeer: string | null = null;
+  #peerHello: LinkHello | null = null;
+  /** The id in the last hello, for operators. It outlasts the connection. */
+  #lastPeerId: string | null = null;
   /**
-   * The *claims* of the remote broker when the link last broke, which rank its exclusive consumers among those of other
-   * brokers. The next hello reminds it of them, because a new master there does not know them.
+   * A *claim* ranks a broker's exclusive consumer among those of other brokers. These are the remote broker's claims
+   * when the link last broke. The next hello returns them to that broker, whose master may have changed and lost them.
    */
   #formerClaims: FormerClaims | null = null;
   /** When a waiting link connects again. */
   #reconnectAtMs = 0;
   #nextAnnouncementMs = 0;
-  /** When the connection was lost, or this mastership began; null: the link is up. */
+  /** When the connection was lost, or this node became the master; null: the link is up. */
   #downSinceMs: number | null;
   #upSinceMs = 0;
   /** The remote broker has received credit for all destinations on this connection. */
   #hasGrantedAll = false;
   /** How much of its first announcement the remote broker has sent on this connection. */
-  #remoteDemand: 'none' | 'partial' | 'all' = 'none';
+  #receivedDemand: 'none' | 'partial' | 'all' = 'none';
   /** `#reroute` has acted in this outage. */
   #hasRerouted = false;
   /** The queues and patterns that `takeResumed` returns next. */
@@ -100,7 +100,7 @@ export class Link<M> implements LinkCapacity {
     this.#options = options;
     this.#downSinceMs = this.#nowMs = nowMs;
     const { statics: include } = options;
-    this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
+    this.#staticQueues = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
     // The lanes of a link to another product have no rounds: its bridge decides with `admits` how many messages follow
     // a refusal.
     this.lanes = new HeldLanes(options.refusalPause, options.admits === undefined ? options.inFlightMax : null);
@@ -118,26 +118,26 @@ export class Link<M> implements LinkCapacity {
 
   /** The remote broker's id; empty before its hello. */
   get peer(): string {
-    return this.#peer?.broker ?? '';
+    return this.#peerHello?.broker ?? '';
   }
 
   /** The remote broker's *incarnation*, a number that rises when it loses data; 0 before its hello. */
   get peerIncarnation(): number {
-    return this.#peer?.incarnation ?? 0;
+    return this.#peerHello?.incarnation ?? 0;
   }
 
   /** Whether the remote broker understands a `GapNotice`. */
   get takesGaps(): boolean {
-    return this.#peer?.takesGaps === true;
+    return this.#peerHello?.takesGaps === true;
   }
 
   get state(): LinkPhase {
     return this.#state;
   }
 
-  /** Whether the remote broker has answered in this mastership. Until then, its consumers are unknown. */
+  /** Whether the remote broker has sent this master a hello. Until then, its consumers are unknown. */
   get hasConnected(): boolean {
-    return this.#lastPeer !== null;
+    return this.#lastPeerId !== null;
   }
 
   get details(): LinkDetails {
@@ -145,7 +145,7 @@ export class Link<M> implements LinkCapacity {
     return {
       name: this.name,
       state: this.#state,
-      peer: this.#peer?.broker ?? bound?.peer.broker ?? this.#lastPeer,
+      peer: this.#peerHello?.broker ?? bound?.peer.broker ?? this.#lastPeerId,
       downSinceMs: this.#downSinceMs,
       lastError: this.#lastError,
       bound: bound?.size ?? 0,
@@ -179,7 +179,7 @@ export class Link<M> implements LinkCapacity {
 
   /** Whether the link is up, and parts of the remote broker's first announcement are still to come. */
   get isLearningDemand(): boolean {
-    return this.#options.sends && this.#peer?.takes === true && this.#remoteDemand !== 'all';
+    return this.#options.sends && this.#peerHello?.takes === true && this.#receivedDemand !== 'all';
   }
 
   get messageBytesMax(): number {
@@ -217,15 +217,15 @@ export class Link<M> implements LinkCapacity {
   }
 
   /**
-   * The messages of that queue or pattern that this broker may accept from others, to pass them on over this link.
-   * `backlog`: those that wait here because the line is busy; null: none do.
+   * How many messages of that queue or pattern this broker may accept from others, to pass them on over this link.
+   * `backlog` is null unless the queue waits for this link's window. If it does, `backlog` counts its waiting messages.
    */
   forwardableFor(creditKey: string, backlog: number | null): number {
     const { credit } = this.#outgoing;
     const available = Math.min(credit.availableFor(creditKey), this.#options.inFlightMax);
     if (backlog === null || available === 0) return available;
-    // Messages wait here because the line is busy. For each of them that leaves, this broker accepts one more from
-    // other links, so that a message of a higher priority does not wait there for the next grant.
+    // The backlog may refill to the size of the last grant: with a grant of 10 and 7 waiting, 3 more may come. An
+    // urgent message at the previous broker then need not wait for the next grant.
     return Math.max(0, Math.min(credit.lastGranted(creditKey), this.#options.inFlightMax) - backlog);
   }
 
@@ -240,7 +240,7 @@ export class Link<M> implements LinkCapacity {
     return this.freeWindow(nowMs) < this.#options.inFlightMax && this.lanes.list(nowMs).length === 0;
   }
 
-  /** Whether the link takes messages now, as far as its window is free for the stored ones. */
+  /** Whether the link is sending, and within its rate limit. A stored message also needs `freeWindow`. */
   isReady(nowMs: number): boolean {
     return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
   }
@@ -251,12 +251,12 @@ export class Link<M> implements LinkCapacity {
 
   /** Whether the link's options let that queue use it without demand. */
   isStatic(destination: string): boolean {
-    return this.#statics?.passes(destination) ?? false;
+    return this.#staticQueues?.passes(destination) ?? false;
   }
 
   /**
-   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `creditKey`: the one
-   * that `MessageRouter` chose; null: the message is of a topic.
+   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `creditKey`: the queue
+   * or pattern whose credit the message uses; null for a topic's message, which needs none.
    */
   reserve(creditKey: string | null, bytes: number, nowMs: number): void {
     if (this.#options.checksInvariants === true) {
@@ -287,7 +287,7 @@ export class Link<M> implements LinkCapacity {
         this.#sendHello(out);
         break;
       case 'disconnected':
-        this.#disconnect(input.reason, nowMs, { refused: input.refused });
+        this.#disconnect(input.reason, nowMs, { unreadableNumber: input.refused });
         break;
       case 'received':
         // Messages that were still arriving when the link was closed are dropped.
@@ -297,7 +297,7 @@ export class Link<M> implements LinkCapacity {
         this.#tick(nowMs, out);
         break;
       case 'announce':
-        // A large announcement that is being sent in parts keeps its pace. Only a new one goes early.
+        // Announces early, unless a large announcement is being sent in parts (`isWithinBatch`), which keeps its pace.
         if (this.#demand.neighbours.progressOf(this.name)?.isWithinBatch === false) this.#sendAnnouncement(nowMs, out);
         break;
       case 'pause':
@@ -316,7 +316,7 @@ export class Link<M> implements LinkCapacity {
 
   #checkInvariants(actions: readonly LinkAction<M>[]): void {
     const isOpen = this.#state === 'open';
-    assert(isOpen === (this.#peer !== null), 'a link is open from the hello to the end of the connection');
+    assert(isOpen === (this.#peerHello !== null), 'a link is open from the hello to the end of the connection');
     assert(isOpen === (this.#downSinceMs === null), 'a link that is not open knows since when');
     assert(isOpen || !this.#outgoing.isOpen, 'only an open link sends');
     this.#outgoing.checkInvariants();
@@ -330,7 +330,7 @@ export class Link<M> implements LinkCapacity {
       out.push({ type: 'close', reason: 'paused' });
       return;
     }
-    assert(this.#peer === null, 'the previous connection ends before the next one begins');
+    assert(this.#peerHello === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
     const { networkTtl } = this.#demand.options;
@@ -348,22 +348,23 @@ export class Link<M> implements LinkCapacity {
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
 
-  #disconnect(reason: string, nowMs: number, { refused = null, isLasting = false }: DisconnectCause = {}): void {
+  #disconnect(reason: string, nowMs: number, cause: DisconnectCause = {}): void {
+    const { unreadableNumber = null, isLasting = false } = cause;
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
-    // Remembers the remote broker's claims for the next hello. The route for `presenceIn` is the last one that it
-    // announces. If the connection has ended before that route, the claims from the connection before it stay.
+    // Remembers the remote broker's claims, if all have arrived. They have if its presence is known, which a broker
+    // announces last. Otherwise the claims from the previous connection stay.
     const { host } = this.#options.filter;
     if (this.#demand.findRoute(presenceIn(host), this.peer))
       this.#formerClaims = this.#demand.claims.claimsOf(this.peer, host);
     this.#demand.closeLink(this.name);
-    this.#outgoing.stop(refused);
+    this.#outgoing.stop(unreadableNumber);
     this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);
-    this.#peer = null;
+    this.#peerHello = null;
     this.#state = 'waiting';
     // Resets the delay only after a connection that lasted, so that an unstable link is not retried at once each time.
-    if (this.#downSinceMs === null && nowMs - this.#upSinceMs >= this.#options.reconnect.msMax)
-      this.#reconnectTimer.reset();
+    const hasLasted = this.#downSinceMs === null && nowMs - this.#upSinceMs >= this.#options.reconnect.msMax;
+    if (hasLasted) this.#reconnectTimer.reset();
     this.#downSinceMs ??= nowMs;
     this.#reconnectAtMs = nowMs + this.#reconnectTimer.nextDelayMs(isLasting);
   }
@@ -393,11 +394,11 @@ export class Link<M> implements LinkCapacity {
   #advanceLanes(nowMs: number): void {
     const series = this.#store.bound();
     if (series === null) return;
-    // `last` is the number that the last chosen message will get. Two counts tell how many chosen messages have no
-    // number yet. Each can miss some, so the larger one applies. The reservations begin anew with each connection, so
-    // they miss the bindings of an earlier one. `countBinding` counts the bindings in flight in the log, so it misses
-    // those that the log has not accepted yet.
-    const last = series.last + Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
+    // Some chosen messages have no number yet. Two counts of them exist, and each can be too low, so the larger
+    // applies: `reservedCount` misses those of an earlier connection, and `countBinding` those that the log has not
+    // accepted yet.
+    const unnumbered = Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
+    const last = series.last + unnumbered;
     for (const lane of this.lanes.advance({ series, settled: series.settled, last }, nowMs)) {
       // A queue's lane is `unaddressed`. A topic's lane names the broker that its messages are for.
       if (lane.addressee === unaddressed) this.#resumedCreditKeys.push(lane.destination);
@@ -407,7 +408,7 @@ export class Link<M> implements LinkCapacity {
 
   /**
    * Once the link has been down for `rerouteAfterMs`, its bound topic messages take another route as well. Receivers
-   * detect duplicates by number, so no reply is needed.
+   * drop duplicates of topic messages, so it does no harm if this link has delivered them already.
    */
   #reroute(nowMs: number, out: LinkAction<M>[]): void {
     const series = this.#store.bound();
@@ -425,15 +426,15 @@ export class Link<M> implements LinkCapacity {
 
   /** Whether the remote broker uses this side's demand. */
   get #announcesDemand(): boolean {
-    return this.#options.takes && this.#peer?.sends === true;
+    return this.#options.takes && this.#peerHello?.sends === true;
   }
 
   /**
-   * The demand is incomplete while a new master does not know the consumers of all its nodes. A bridge gets such demand
-   * only if messages wait for it (`announce`), and then without `isComplete`.
+   * This side's demand is incomplete while a new master does not know the consumers of all its nodes. A Lockstep broker
+   * gets such demand anyway. A bridge gets it only through the input `announce`, when messages wait for it.
    */
   get #mayAnnounce(): boolean {
-    return this.#announcesDemand && (this.#demand.own.isComplete || this.#peer?.isBridge !== true);
+    return this.#announcesDemand && (this.#demand.own.isComplete || this.#peerHello?.isBridge !== true);
   }
 
   get #hasPendingDemand(): boolean {
@@ -449,7 +450,7 @@ export class Link<M> implements LinkCapacity {
   }
 
   #sendAnnouncement(nowMs: number, out: LinkAction<M>[]): void {
-    const routesMax = this.#peer?.isBridge === true ? Infinity : this.#options.announcedRoutesMax;
+    const routesMax = this.#peerHello?.isBridge === true ? Infinity : this.#options.announcedRoutesMax;
     const announcement = this.#demand.nextAnnouncement(this.name, routesMax);
     this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
     if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
@@ -457,20 +458,20 @@ export class Link<M> implements LinkCapacity {
 
   /** Opens the link and begins to announce, unless the remote broker's id or version is unacceptable. */
   #acceptHello(hello: LinkHello, nowMs: number, out: LinkAction<M>[]): void {
-    // A *hosted id* contains `@`. This broker uses that form for its own keys (`lyon@shop`), so no broker may have it.
+    // Ids with `@` are reserved: this broker uses `lyon@shop` as its key for Lyon in the virtual host `shop`.
     if (isHostedId(hello.broker)) return this.#fail('protocol', nowMs, out);
     if (hello.broker === this.#options.self.broker) return this.#fail('same-id', nowMs, out);
     // A *twin* has the same id as the broker behind another link, but a different incarnation.
     if (this.#store.isTwin(hello)) return this.#fail('twin', nowMs, out);
-    this.#lastPeer = hello.broker;
-    // The remote broker's version is too old for a link. Operators still see its id, in `#lastPeer`.
+    this.#lastPeerId = hello.broker;
+    // The remote broker's version is too old for a link. Operators still see its id, in `#lastPeerId`.
     if (hello.isTooOld === true) return this.#fail('too-old', nowMs, out);
-    this.#peer = hello;
+    this.#peerHello = hello;
     this.#state = 'open';
     this.#downSinceMs = null;
     this.#upSinceMs = nowMs;
     this.#hasGrantedAll = false;
-    this.#remoteDemand = 'none';
+    this.#receivedDemand = 'none';
     this.#hasRerouted = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.claims.restoreClaims(hello.formerClaims);
@@ -480,13 +481,13 @@ export class Link<M> implements LinkCapacity {
   }
 
   #receive(message: LinkMessage<M>, nowMs: number, out: LinkAction<M>[]): void {
-    if (message.type === 'hello' && this.#peer === null) return this.#acceptHello(message, nowMs, out);
+    if (message.type === 'hello' && this.#peerHello === null) return this.#acceptHello(message, nowMs, out);
     // The hello is the first message of a connection, and comes only once.
-    if (message.type === 'hello' || this.#peer === null) return this.#fail('protocol', nowMs, out);
-    // A message can show that the remote broker knows a later incarnation of this broker. The check then asks for a new
-    // one in `out` if it believes that, and returns a fault, so that the message is not handled.
+    if (message.type === 'hello' || this.#peerHello === null) return this.#fail('protocol', nowMs, out);
+    // If the message shows that this broker's incarnation is outdated, that is a fault, and the message is not handled.
     const fault =
-      checkIncarnation(this.#options.self, message, nowMs, out) ?? this.#handleMessage(message, this.#peer, nowMs, out);
+      checkIncarnation(this.#options.self, message, nowMs, out) ??
+      this.#handleMessage(message, this.#peerHello, nowMs, out);
     if (fault !== null) this.#fail(fault, nowMs, out);
   }
 
@@ -497,16 +498,19 @@ export class Link<M> implements LinkCapacity {
    */
   #applyRemoteDemand(announcement: DemandAnnouncement, peer: LinkHello, out: LinkAction<M>[]): void {
     this.#demand.applyAnnouncement(this.name, announcement);
-    const isFirst = this.#remoteDemand === 'none';
-    // Such an announcement has all demand in one message. `start` then checks again whether the bound messages are
-    // wanted, and continues or ends the series.
+    const isFirst = this.#receivedDemand === 'none';
+    // A complete announcement may have withdrawn demand, so `start` must check again whether the bound messages are
+    // wanted.
     const replacesEarlier = announcement.isComplete;
     if (this.#options.sends && (isFirst || replacesEarlier)) this.#outgoing.start(this.#store.receiverOf(peer), out);
-    if (completesDemand(announcement)) this.#remoteDemand = 'all';
-    else if (isFirst) this.#remoteDemand = 'partial';
+    if (completesDemand(announcement)) this.#receivedDemand = 'all';
+    else if (isFirst) this.#receivedDemand = 'partial';
   }
 
-  /** Holds the lanes of the messages for which the receiver had no room. `shared`: lanes of several topics. */
+  /**
+   * Holds the lanes of the messages for which the receiver had no room. `shared`: the refusals that a full queue has
+   * caused. All topics that feed such a queue are held as one lane.
+   */
   #noteRefusals(refused: readonly RefusedNumber[], shared: readonly SharedRefusal[], nowMs: number): void {
     const sharedByNumber = new Map<number, Lane[]>();
     for (const { topics, numbers } of shared) {
@@ -515,8 +519,9 @@ export class Link<M> implements LinkCapacity {
     }
     for (const { number, reason } of refused) {
       const message = this.#store.bound()?.at(number);
-      // `destination` is the reason for a lack of room. The answers up to `takenUpTo` were handled before.
-      if (reason === 'destination' && message !== undefined && number > this.#outgoing.takenUpTo)
+      const lacksRoom = reason === 'destination';
+      const isNewAnswer = number > this.#outgoing.takenUpTo;
+      if (lacksRoom && isNewAnswer && message !== undefined)
         this.lanes.noteRefusal(message.destination, addresseesOf(message), nowMs, sharedByNumber.get(number));
     }
   }
@@ -528,7 +533,7 @@ export class Link<M> implements LinkCapacity {
    *   `ended` answer its `begin`, `handOver` and `end`.
    * - To this side as the receiver: `begin` and `end` open and end a series. `handOver` carries a stored message with
    *   its number, and `pass` a non-stored one, which gets no answer. `gap` tells of lost ones.
-   * - `locate` and `located` find a transferred message for operators.
+   * - `locate` and `located` find a transferred message for operators. `time` compares the brokers' clocks.
    */
   #handleMessage(
     message: Exclude<LinkMessage<M>, LinkHello>,

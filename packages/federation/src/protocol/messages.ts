@@ -10,9 +10,7 @@
  *   Paris   handOver   Number 7, with the job.
  *   Lyon    taken      Up to 7.
  *
- * A broker's *incarnation* is a number that rises when it loses data. A *lane* is the messages of one destination,
- * which wait together after a refusal. *Demand* says that a broker wants a queue or topic. A *transfer* is a
- * `handOver`. Each broker runs its links on its *master*, the node that writes its replicated log.
+ * A *transfer* is a `handOver`. Each broker runs its links on its *master*, the node that writes its replicated log.
  */
 import type {
   Gap,
@@ -31,6 +29,7 @@ export interface LinkHello {
   readonly type: 'hello';
   /** The id of the broker that sends the hello. */
   readonly broker: string;
+  /** A number that rises whenever that broker loses data. */
   readonly incarnation: number;
   /** The name that the connecting side gives the link. */
   readonly link: string;
@@ -41,8 +40,8 @@ export interface LinkHello {
   /** This side runs a version before 0.9.0, and is refused. Only the reader of the wire sets it. */
   readonly isTooOld?: true;
   /**
-   * This side is the bridge to another product. It gets the demand in one announcement, without that of queues that
-   * collect the messages of topics, and marks no retries. The field is never on the wire.
+   * This side is the bridge to another product. A bridge gets all demand in one announcement, which leaves out the
+   * queues that are bound to topics. It never sets `isRetry`. This field is never on the wire.
    */
   readonly isBridge?: true;
   /** This side understands a `GapNotice`. Bridges and brokers before 0.11.0 do not. */
@@ -116,7 +115,9 @@ export type LinkMessage<M> =
       readonly settled: number;
       /** The destination or pattern whose credit the message uses; null: none. */
       readonly creditKey: string | null;
-      /** The message is the oldest of a refused lane, so the receiver opens that lane again. */
+      /**
+       * After a refusal, the receiver refuses the destination's later messages too. True: this oldest one ends that.
+       */
       readonly isRetry?: boolean;
       readonly message: M;
     }

@@ -24,7 +24,7 @@ export interface BoundMessage {
   readonly creditKey: string | null;
   /** Size of header block and body. */
   readonly size?: number;
-  /** Absent or null: it is a queue's message. */
+  /** The brokers for which a topic's message is meant. Absent or null: it is a queue's message. */
   readonly forward?: { readonly to: readonly ForwardingTarget[] } | null;
 }
 
@@ -45,7 +45,7 @@ export interface SendingStore {
    * sent.
    */
   isWanted(message: BoundMessage): boolean;
-  /** The latest incarnation of that broker whose demand or series the log knows in the link's host; 0: none. */
+  /** The highest *incarnation* of that broker that the log knows; 0: none. It rises when the broker loses data. */
   latestIncarnation(peer: LinkedBroker): number;
 }
 
@@ -85,7 +85,7 @@ type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'ended' |
  *
  * - Only committed numbers are sent, in order, and only after the receiver has reported its progress.
  * - A bound message returns to its queue only after the receiver has refused it, or has ended the series.
- * - A series continues only between the same two *incarnations*. A broker's incarnation rises when it loses data.
+ * - A series continues only while both brokers keep their incarnations.
  *
  * The methods append their actions to `out`, and the caller carries them out in that order. In a `SeriesProgress`, the
  * receiver has stored or refused all numbers up to `received`. A *fault* is a reason for the caller to close the
@@ -146,11 +146,9 @@ export class OutgoingMessages<M> {
     this.pump(out);
   }
 
-  /**
-   * The connection has ended. `refused`: the number of the transfer that the remote broker could not read; null: none.
-   */
-  stop(refused: number | null): void {
-    if (refused !== null) this.#countFailure(refused);
+  /** The connection has ended. `unreadableNumber`: the transfer that the remote broker could not read; null: none. */
+  stop(unreadableNumber: number | null): void {
+    if (unreadableNumber !== null) this.#countFailure(unreadableNumber);
     this.#phase = 'closed';
     this.#peer = null;
     this.#credit = new LinkCredit();
@@ -175,7 +173,8 @@ export class OutgoingMessages<M> {
     } else if (this.#phase === 'starting' || this.#phase === 'opening') {
       this.#phase = this.mustEnd(series, this.#peer) ? 'ending' : 'asking';
       const type = this.#phase === 'ending' ? 'end' : 'begin';
-      // A receiver that is behind its own earlier incarnation learns of that here, and takes a higher one.
+      // If the log knows a higher incarnation of the receiver than its hello had, the receiver is told, and raises its
+      // own.
       const laterIncarnation = this.#store.latestIncarnation(this.#peer);
       const later = laterIncarnation > this.#peer.incarnation ? { laterIncarnation } : {};
       out.push({ type: 'send', message: { type, series: series.id, ...later } });
@@ -183,8 +182,8 @@ export class OutgoingMessages<M> {
   }
 
   /**
-   * Whether the series must end: it belongs to another broker, or one of its messages is unwanted or can't be accepted
-   * there.
+   * Whether the series must end, so that its messages return to their queues. It must if a broker or an incarnation has
+   * changed, if a message is unreadable for the receiver, or if the receiver does not want a message any more.
    */
   mustEnd(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {
     if (!this.#hasSameEnds(series, peer) || this.#givenUpNumber !== null) return true;
@@ -201,15 +200,17 @@ export class OutgoingMessages<M> {
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
     const fault = findOldCopy(series, progress);
     if (fault !== null) return fault;
-    // If the receiver has already ended the series, its reply to an earlier `end` was lost, so the link asks again.
-    if (progress.ended || (this.#phase === 'asking' && couldOvertakeRefused(series, progress))) {
+    // `progress.ended`: the reply to an earlier `end` was lost, so the link asks again.
+    const mustTakeBack = this.#phase === 'asking' && couldOvertakeRefused(series, progress);
+    if (progress.ended || mustTakeBack) {
       this.#phase = 'ending';
       out.push({ type: 'send', message: { type: 'end', series: series.id } });
       return null;
     }
-    // A message reserves credit when its binding is proposed. Proposals for a previous series take no effect.
+    // Earlier reservations of credit are for bindings to a previous series. The log ignores these, so nothing is sent.
     if (this.#phase !== 'open') this.#credit.clearReservations();
-    // Messages that an earlier master has sent are not counted.
+    // Counting begins at the receiver's present progress, which leaves out the messages that an earlier master has
+    // sent.
     if (this.#countedSeries === null || compareSeries(this.#countedSeries.id, series.id) !== 0)
       this.#countedSeries = { id: series.id, upTo: progress.received };
     this.#countConfirmed(progress.received, progress.refused);
@@ -227,10 +228,11 @@ export class OutgoingMessages<M> {
     return this.#takenUpTo;
   }
 
-  /** The receiver has committed everything up to `upTo`. */
+  /** The receiver has stored or refused all numbers up to `upTo`. Proposes to settle them, if that is news. */
   handleTaken(upTo: number, refused: readonly RefusedNumber[], out: LinkAction<M>[]): void {
     const series = this.#store.bound();
-    if (this.#phase !== 'open' || series === null || upTo <= this.#takenUpTo || upTo > series.last) return;
+    if (this.#phase !== 'open' || series === null) return;
+    if (upTo <= this.#takenUpTo || upTo > series.last) return;
     this.#takenUpTo = upTo;
     this.#countConfirmed(upTo, refused);
     out.push({ type: 'propose', command: { type: 'settleSeries', series: series.id, upTo, refused } });
@@ -251,7 +253,7 @@ export class OutgoingMessages<M> {
     const refused = [...progress.refused];
     const givenUp = this.#givenUpNumber;
     if (givenUp !== null) {
-      // The message returns as if the receiver had refused it.
+      // The unreadable message returns as a refused one. The reason `message` blames the message, not a lack of room.
       if (givenUp > received) refused.push({ number: givenUp, reason: 'message' });
       this.#unreadable = null;
     }
@@ -279,7 +281,8 @@ export class OutgoingMessages<M> {
   /** Returns the fault that forbids ending the series on this reply, or null. */
   #findEndFault(series: BoundSeries<BoundMessage>, progress: SeriesProgress, received: number): LinkFault | null {
     const peer = this.#peer!;
-    // A *bridge*, which plays the remote end of a link to another product, keeps no record of a series.
+    // The receiver's progress can be checked only if the receiver must remember the series. Another product keeps no
+    // such record, and a new incarnation on either side explains any difference.
     const mustKnowSeries =
       !isOtherProduct(peer.broker) &&
       this.#hasSameEnds(series, peer) &&
@@ -289,7 +292,8 @@ export class OutgoingMessages<M> {
     // The repair of a damaged log can lose the entry that names the series' receiver. That name is then empty.
     const isOtherBroker = series.peer.broker !== '' && peer.broker !== series.peer.broker;
     // The series' own receiver may have stored the messages, so they must not return on the word of another broker.
-    return isOtherBroker && received === 0 && series.size > 0 ? 'bound-to-another' : null;
+    const hasUnknownOutcome = received === 0 && series.size > 0;
+    return isOtherBroker && hasUnknownOutcome ? 'bound-to-another' : null;
   }
 
   #countFailure(number: number): void {
@@ -345,9 +349,9 @@ export class OutgoingMessages<M> {
 }
 
 /**
- * Whether a new connection must take all messages back, and begin again with the oldest. Normally the receiver refuses
- * messages that would overtake a refused one. But only the memory of the receiver's master knows which lanes it refuses
- * for that reason, and that master may have changed since the last connection.
+ * Whether a new connection must take all messages back, and begin again with the oldest. After a refusal for lack of
+ * room (`destination`), the receiver also refuses that lane's later messages, to keep their order. But it remembers
+ * this only in its master's memory, and that master may have changed since the last connection.
  */
 function couldOvertakeRefused(series: BoundSeries<BoundMessage>, { refused }: SeriesProgress): boolean {
   return series.size > 0 && refused.some(({ reason }) => reason === 'destination');

@@ -20,7 +20,9 @@ const firstBytesPerMs = firstBytes / bufferedMs;
 const roundTripGrowthMax = 4;
 const roundTripStepMs = 100;
 
-/** Returns the *span*: how much time's worth of bytes may be in flight. A round trip of 100 ms gives 650 ms. */
+/**
+ * Returns the *span*: the time for which the line may be given bytes in advance. A round trip of 100 ms gives 650 ms.
+ */
 function spanOf(roundTripMs: number): number {
   return 1.5 * roundTripMs + bufferedMs;
 }
@@ -169,7 +171,7 @@ export class SendWindow {
       this.#marker = { number: newest.number, sinceMs: nowMs };
       return;
     }
-    // A limit above the floor needs no drain, because it falls by itself when fewer bytes are confirmed.
+    // A limit above `#fullFloor` needs no drain, because it falls by itself when fewer bytes are confirmed.
     if (this.#isDraining || this.#limit > this.#fullFloor) return;
     const isMarkerLate = nowMs - this.#marker.sinceMs > 2 * spanOf(this.#measuredRoundTripMs);
     // One or two large messages make the marker late too, but a smaller window would leave the line idle.
