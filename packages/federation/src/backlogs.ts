@@ -37,8 +37,8 @@ type BrokerInHost = Pick<InterestGroup, 'broker' | 'host'>;
 
 /**
  * Lists the backlog of each broker that is away or replaced. A broker is *away* in a virtual host if no link of that
- * host leads to it. It is *replaced* if an unrelated cluster has connected under its id, and `forwards.kept` then has
- * its forward queue. An *interest* is the log's note that a broker wants a topic.
+ * host leads to it. It is *replaced* if an unrelated cluster has connected under its id. The messages for the former
+ * cluster are then kept back, and `forwards.kept` lists their queue.
  */
 export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonly RemoteBacklog[] {
   const byQueue = new Map<string, GrowingBacklog>();
@@ -46,6 +46,7 @@ export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonl
     !demand.isReached(host, broker) || local.forwards.kept.has(forwardQueueIn(host, broker));
   const backlogOf = ({ broker, host }: BrokerInHost): GrowingBacklog =>
     byQueue.getOrInsertComputed(forwardQueueIn(host, broker), () => {
+      // A broker that has a backlog although it is reached must be a replaced one.
       const isReplaced = demand.isReached(host, broker);
       return { ...emptyBacklog(broker, host), ...(isReplaced && { isReplaced }) };
     });
@@ -54,6 +55,7 @@ export function awayBacklogs(local: LocalBroker, demand: NetworkDemand): readonl
     backlog.messages += queue.messages;
     backlog.bytes += queue.bytes;
   }
+  // An *interest* is the log's note that a broker wants a topic. A group has all interests of one broker.
   for (const group of local.state.interests.groups().filter(hasBacklog)) {
     const subscriptions = countDurable(group);
     if (subscriptions > 0) backlogOf(group).durableSubscriptions += subscriptions;
@@ -97,8 +99,8 @@ interface Addressees {
 const addresseesBySeries = new WeakMap<object, Addressees>();
 
 /**
- * False if no broker that the link's copies are for has a route. That is the usual case for a branch that is away, and
- * the answer then takes no look at the thousands of copies that its link may hold.
+ * A quick test for `canReroute`: whether any broker that the link's copies are for can be reached. Usually none can,
+ * because a broken link is the only way to them. A cache then saves reading thousands of copies in each turn.
  *
  * The cache is renewed only when the series gets a new number. It may therefore name brokers whose copies are settled
  * or rerouted by now, so true means only that `canReroute` must look at the copies.
@@ -137,9 +139,8 @@ export function canReroute(local: LocalBroker, demand: NetworkDemand, router: Me
 }
 
 /**
- * Returns the copies for a broker from the links that are down to their forward queues. Rerouting also leaves them
- * bound to their links, until the receiver answers or an operator releases the link. `isOpen` tells whether a link is
- * up. False: the log accepts nothing now.
+ * Reroutes each link that is down and has copies for that broker. `isOpen` tells whether a link is up. Returns false if
+ * the log accepts no proposal now.
  */
 export function rerouteCopiesFor(
   local: LocalBroker,

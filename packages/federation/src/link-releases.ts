@@ -11,10 +11,14 @@ import { incomingSeries, isIncomingLink, linkOfReceived } from './link-status.ts
 const removedCheckMs = 1000;
 
 /**
- * *Releases* a link: deletes what the log keeps about it. That is its series, with the numbered messages that wait for
- * an answer, and its entry in `NetworkLinks`, which records its peer and its filter. Both outlast the link's connection
- * and its entry in the settings, because the link may return. An *incoming* link is one that another broker opens, so
- * the settings here never have it.
+ * *Releases* a link: deletes what the log keeps about it. The log keeps two things even after the link has been removed
+ * from the settings, because the link may return:
+ *
+ * - Its *series*: the numbered messages that wait for the remote broker's answer.
+ * - Its entry (`LinkList`) in `NetworkLinks`, the map of all links. The entry's one *exit* has the link's peer and its
+ *   filter. A topic message is dropped if filters stop it on every way on that map.
+ *
+ * An *incoming* link is one that another broker opens, so the settings here never have it.
  *
  * For example, an operator removes the link to Lyon while 3 messages wait for Lyon's answer. The link stays in the log.
  * `lockstep links release` then returns the 3 messages to their queues, marked as redelivered.
@@ -23,7 +27,7 @@ const removedCheckMs = 1000;
  * when nothing depends on it.
  */
 export class LinkReleases {
-  /** When `releaseRemoved` is due; Infinity: no removed link is left. */
+  /** When `releaseRemoved` is due; 0: at once; Infinity: no removed link is left. */
   nextCheckMs = 0;
   readonly #context: LinkContext;
   readonly #exchange: DemandExchange;
@@ -53,7 +57,7 @@ export class LinkReleases {
     const { local, interests, releasedSeries } = this.#context;
     const series = local.state.seriesOf(link);
     if (series !== null) {
-      // Without an answer from the receiver, each message that it has not confirmed returns, marked as doubtful.
+      // Without an answer from the receiver, each unconfirmed message returns. `isDoubtful` marks it as redelivered.
       const { id, settled } = series;
       const isProposed = local.propose({
         type: 'endSeries',
@@ -83,9 +87,9 @@ export class LinkReleases {
     const { local, links } = this.#context;
     // A link of this broker stays in `NetworkLinks` as long as the settings have it.
     if (!isIncomingLink(link)) return links.has(link);
-    // The link of another broker may return, and be the only way around a filter. If it can be such a way, an
-    // operator's first release only ends its series, and a second release deletes it from `NetworkLinks`.
-    return hadSeries && affectsFilters(local, link);
+    // An incoming link may return, and be the only way around another link's filter. Deleting its entry could then drop
+    // messages. So the operator's first release only ends the series, and a second release deletes the entry.
+    return hadSeries && canBypassPresentFilter(local, link);
   }
 
   /**
@@ -104,15 +108,18 @@ export class LinkReleases {
 /**
  * Whether the release of a removed link could lose or repeat a message if the link returns.
  *
- * After a release, this broker knows neither the way over that link nor the link's filter. If another link with a
- * narrower filter is added, messages that wait for the removed link count as stopped on every way, and are dropped. And
- * messages that the removed link's own filter stops would fill the *forward queues*, in which topic messages wait for
- * other brokers.
+ * The link is needed if it can be a way around a filter, if messages await its answer, or if messages or durable
+ * subscriptions exist for a broker behind it. Without the link's entry, two things would go wrong:
+ *
+ * - If a link with a narrower filter is added, the waiting messages count as stopped on every way, and are dropped.
+ * - Messages that the link's own filter stops would fill the *forward queues*, where messages wait for other brokers.
  */
 function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
   const { name } = list;
   const hasUnansweredMessages = (local.state.seriesOf(name)?.size ?? 0) > 0;
-  if (canBeDetour(local, list) || hasUnansweredMessages || local.proposer.isSeriesChanging(name)) return true;
+  if (canBeDetour(local, list) || hasUnansweredMessages) return true;
+  // A proposal that is not applied yet may add messages to the series.
+  if (local.proposer.isSeriesChanging(name)) return true;
   const isBehindLink = ({ broker, host }: { broker: string; host: string }): boolean =>
     local.forwards.networkLinks.allLinksTo(broker, host).includes(name);
   return (
@@ -121,8 +128,8 @@ function isStillNeeded(local: LocalBroker, list: LinkList): boolean {
   );
 }
 
-/** Whether the link can be a way around a filter that this broker knows. */
-function affectsFilters(local: LocalBroker, link: string): boolean {
+/** Like `canBeDetour`, but true only if the link's virtual host has filters at present. */
+function canBypassPresentFilter(local: LocalBroker, link: string): boolean {
   const list = local.forwards.networkLinks.ofLink(link);
   return list !== undefined && local.forwards.networkLinks.hasFilters(list.host) && canBeDetour(local, list);
 }
@@ -135,11 +142,13 @@ function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boole
   const { peer } = exits[0]!;
   if (isOtherProduct(peer)) return false;
   const hasOtherLink = local.forwards.networkLinks.own.some((other) => other.host === host && other.name !== name);
-  // An incoming link may be known only by its series.
+  // Another broker's incoming link may have no entry, and be known only by the series that it has brought.
   return hasOtherLink || incomingSeries(local).some((id) => id.broker !== peer && isSeriesOfHost(id, host));
 }
 
-/** A received series has its virtual host in its `link`, so putting it into that host again changes nothing. */
+/**
+ * A received series has its virtual host in its `link`, as in `hub@shop`. This puts in `host` instead, and compares.
+ */
 function isSeriesOfHost(id: SeriesId, host: string): boolean {
   return seriesInHost(seriesWithoutHost(id), host).link === id.link;
 }

@@ -38,6 +38,7 @@ export class LinkRunner {
   readonly #unstored: UnstoredRouter;
   /** Notes since when each broker is unreachable. */
   readonly #outages: SourceOutages;
+  /** Tells brokers of the topic messages that they may have missed. */
   readonly #gaps: GapReporter;
 
   constructor(
@@ -82,15 +83,16 @@ export class LinkRunner {
     if (input.type === 'connected' || input.type === 'disconnected') outboxes.get(name)!.clear();
     const link = links.get(name)!;
     const actions: LinkAction<ForwardedMessage>[] = [];
-    const { state, peer } = link;
+    const wasOpen = link.state === 'open';
+    const earlierPeer = link.peer;
     link.step(input, local.now(), actions);
-    // The link has come up or gone down. It knows its peer only while it is open, so the earlier value may be needed.
-    if ((state === 'open') !== (link.state === 'open'))
-      this.#outages.update(state === 'open' ? peer : link.peer, link.filter.host);
-    if (link.state !== 'open') creditWatch.close(name);
+    const isOpen = link.state === 'open';
+    // A link knows its peer only while it is open.
+    if (wasOpen !== isOpen) this.#outages.update(wasOpen ? earlierPeer : link.peer, link.filter.host);
+    if (!isOpen) creditWatch.close(name);
     for (const action of actions) this.#perform(name, action);
-    // This follows the actions, because a link that closes sends its pending messages.
-    if (state === 'open' && link.state !== 'open') this.#gaps.handleDisconnect(name);
+    // This follows the actions, because a link that closes still sends its pending messages, which may then be lost.
+    if (wasOpen && link.state !== 'open') this.#gaps.handleDisconnect(name);
   }
 
   /** Writes what is ready in the link's outbox to its connection. */
@@ -184,7 +186,7 @@ export class LinkRunner {
         return series === null || releasedSeries.has(series) ? null : series;
       },
       received: (key) => local.state.received.get(key)?.progress,
-      // A message of a topic, or a reply, is *addressed*: it names its brokers, and needs no demand behind the link.
+      // A message that names its brokers is wanted in any case. Any other needs a consumer behind the link.
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
       ...peerStore(local, links, name, (link) => this.#hostOf(link)),
       isOfTopic: ({ destination }) => isTopic(destination),

@@ -40,20 +40,20 @@ export function isIncomingLink(name: string): boolean {
 /**
  * Returns this broker's name for the link over which a series arrives, if another broker opens that link. The name is
  * usually plain, such as `lyon/hub`. It is *hosted*, such as `lyon/hub@shop`, if a link of another virtual host had the
- * plain name first.
+ * plain name first. `isKnown`: whether this master has added a link of that name.
  */
 export function linkOfReceived(local: LocalBroker, id: SeriesId, isKnown: (link: string) => boolean): string {
   const plain = incomingLinkName(seriesWithoutHost(id));
-  // A series has the host in its `link`, unless that is the default host.
+  // `id.link` already names the virtual host (`hub@shop`), unless that is the default host.
   const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(plain, defaultHost);
   const usesHostedName = isKnown(hosted) || local.state.seriesOf(hosted) !== null;
   return usesHostedName ? hosted : plain;
 }
 
 /**
- * The series that arrive over links that other brokers open. A series has its sender's name for the link, so a name
- * with the separator means that this broker has opened the link. Series that have ended, and those from a product other
- * than Lockstep, are left out.
+ * The series that arrive over links that other brokers open. `id.link` is the sender's name for the link. If that name
+ * is an incoming one from the sender's view, this broker has opened the link, and the series is left out. So are series
+ * that have ended, and those from other products.
  */
 export function incomingSeries(local: LocalBroker): readonly SeriesId[] {
   return local.state
@@ -63,9 +63,9 @@ export function incomingSeries(local: LocalBroker): readonly SeriesId[] {
 }
 
 /**
- * Lists the links that the log knows, but that have not been added in this mastership. These are the links of other
+ * Lists the links that the log knows, but that this master has not added. These are the links of other
  * brokers that have not connected yet, and removed links. A removed link is listed only if messages are bound to it, or
- * if it is still in `NetworkLinks` and its virtual host has filters. `sinceMs`: when the mastership began.
+ * if it is still in `NetworkLinks` and its virtual host has filters. `sinceMs`: when this node became the master.
  */
 export function absentLinks(
   local: LocalBroker,
@@ -105,7 +105,7 @@ export function absentLinks(
 export function findFurtherLinks(networkLinks: NetworkLinks): ReadonlyMap<string, readonly FurtherLink[]> {
   const found = new Map(networkLinks.own.map(({ name }): [string, FurtherLink[]] => [name, []]));
   for (const host of new Set(networkLinks.own.map((one) => one.host))) {
-    // The own link towards each broker, the nearest brokers first.
+    // A breadth-first search. `reached` has the own link towards each broker, and grows while the loop below reads it.
     const reached = new Map<string, string>();
     for (const { name, exits } of networkLinks.own.filter((one) => one.host === host))
       for (const { peer } of exits) reached.set(peer, name);
@@ -124,10 +124,13 @@ export function findFurtherLinks(networkLinks: NetworkLinks): ReadonlyMap<string
 type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
 
 /**
- * Lists the brokers that take messages of the queue, and how many each takes now. A forward queue has at most one, the
- * broker in its name. Any other queue has the brokers that have announced demand for it, and then its static links. A
- * link that waits after a refusal has no room. `isDeclared`: the log here states, for example, that the queue collects
- * the messages of a topic.
+ * Lists the brokers that take messages of the queue, and how many each takes now (`room`).
+ *
+ * - A *forward queue* has the topic messages for the broker in its name, so only that broker is listed.
+ * - Any other queue lists the brokers that have announced demand for it, and then its static links.
+ *
+ * A link that waits after a refusal has no room. `isDeclared`: this broker's log states, for example, that the
+ * queue is bound to topics.
  */
 export function remoteCapacityFor(
   queue: string,
@@ -153,7 +156,8 @@ export function remoteCapacityFor(
     if (link === undefined) return [];
     return [capacityOver(link.name, broker, link.window.isOpen ? link.freeWindow(nowMs) : 0, false)];
   }
-  // If the queue is declared here and collects topics there, that broker has its own copies of the topics' messages.
+  // A declared queue sends nothing to a broker where that queue is bound to topics (`isCollecting`), because that
+  // broker gets its own copies of the topics' messages.
   const routes = demand.routesFor(queue).filter(({ route }) => !isDeclared || !isCollecting(route));
   const wanted = routes.map(({ link, broker, route }) => ({
     ...capacityOver(link, broker, links.get(link)?.capacityFor(route.destination, nowMs) ?? 0, false),

@@ -34,12 +34,12 @@ import { retryMs, TopicForwarding } from './topics/topic-forwarding.ts';
 import { UnstoredRouter } from './topics/unstored-router.ts';
 
 /**
- * All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. This class
- * decides the order of the work, and its parts do it:
+ * All links of a broker, for one *mastership*: the time in which this node is the broker's master. `broker-links.ts`
+ * describes how a caller uses it. This class decides the order of the work, and its parts do the work:
  *
  *   `LinkRunner`       steps each link, and performs its actions
- *   `DemandExchange`   carries demand and credit between the links and this broker
- *   `TopicForwarding`  binds stored topic messages to links
+ *   `DemandExchange`   tells the links and this broker what the other side wants, and how much of it
+ *   `TopicForwarding`  gives stored topic messages to links
  *   `UnstoredRouter`   routes the messages that are not stored
  *   `LinkReleases`     deletes what the log keeps about a link that is gone
  *   `SourceOutages`    tells subscribers of the messages that they have missed in a long outage
@@ -47,17 +47,16 @@ import { UnstoredRouter } from './topics/unstored-router.ts';
  *
  * For example, a message waits in /queue/jobs here, and a worker subscribes to that queue at the broker in Lyon:
  *
- * 1. `notify` brings Lyon's announcement, and then its credit. `DemandExchange` tells the dispatcher about both.
- * 2. The broker's next `flush` dispatches the message to the link, and proposes to bind it.
- * 3. In the first `processTurn` after the commit, the link finds a new number in its series, and puts the transfer into
- *    its outbox. The end of that turn sends it.
- * 4. `notify` brings Lyon's confirmation. The link proposes to settle the number, which deletes the message here.
+ * 1. `notify` brings Lyon's *demand* for the queue, and then its *credit*: how many messages the link may send.
+ *    `DemandExchange` tells the dispatcher about both.
+ * 2. The broker's next `flush` dispatches the message to the link. It proposes to *bind* the message: to log it with
+ *    the link's next sequence number.
+ * 3. In the first `processTurn` after the commit, the link finds the new number, and puts the transfer into its outbox.
+ *    The end of that turn sends it.
+ * 4. `notify` brings Lyon's confirmation. The link proposes the entry that deletes the message here.
  *
- * *Demand* says that a broker wants a destination, and *credit* how many queue messages it allows a link to send. A
- * message is *bound* from the time when it gets a number in the link's *series* until the receiver's answer is logged.
- * An *interest* is demand for a topic that the log keeps, so that it outlasts the link. The topic's messages then wait
- * in that broker's *forward queue*, and are its *backlog* while it can't be reached. A link's *window* is the sender's
- * own limit on unconfirmed messages.
+ * Demand for a topic is kept in the log as an *interest*, so that it outlasts the link. The topic's messages wait in
+ * the other broker's *forward queue*, and are its *backlog* while it can't be reached.
  *
  * Invariant: whatever must survive a fail-over is in the log. The next master builds new links from it.
  */
@@ -126,8 +125,8 @@ export class MasterLinks {
     const link = this.#context.links.get(name);
     if (link === undefined) return;
     const { state } = link;
-    // A link is `greeting` or `open` while it has a connection. The remote broker has then given up that connection,
-    // even if this side has not noticed.
+    // A link is `greeting` or `open` while it has a connection. If a new connection arrives then, the remote broker has
+    // given up the old one, even if this side has not noticed.
     const replacesConnection = input.type === 'connected' && (state === 'open' || state === 'greeting');
     if (replacesConnection)
       this.#runner.step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
@@ -159,7 +158,7 @@ export class MasterLinks {
     // A release proposes directly, and must not overtake proposals that wait.
     if (proposals.isEmpty) this.#releases.releaseRemoved();
 
-    // Topics use the windows of the links now. The dispatcher gives the rest to queues in the broker's next `flush`.
+    // Each link limits its unconfirmed messages. Topics use that room now, and queues get the rest in the next `flush`.
     this.#forwardTopics();
     this.#exchange.useNewCredit();
 
@@ -183,7 +182,8 @@ export class MasterLinks {
       const outbox = outboxes.get(name)!;
       // A non-stored message has a fixed place in the order of the log, for all brokers. While such messages wait, the
       // stored messages must therefore keep that order too.
-      const firstWaitingPosition = this.#topics.forward(link, outbox.hasUnstored);
+      const keepsLogOrder = outbox.hasUnstored;
+      const firstWaitingPosition = this.#topics.forward(link, keepsLogOrder);
       // Stored messages that are being bound are not in the outbox yet, and the non-stored ones must not overtake them.
       if (local.forwards.isBinding(name)) continue;
       outbox.releaseUnstored(firstWaitingPosition);
@@ -256,7 +256,7 @@ export class MasterLinks {
     return routes.map(({ link, broker, route }) => ({ link, broker, over: route.path.slice(0, -1) }));
   }
 
-  /** See `Link.hasConnected`. */
+  /** Whether the link's remote broker has answered in this mastership. */
   hasConnected(link: string): boolean {
     return this.#context.links.get(link)?.hasConnected === true;
   }
@@ -291,9 +291,10 @@ export class MasterLinks {
    */
   discardBacklog(broker: string, host: string): boolean {
     const { local, demand, proposals } = this.#context;
-    // Changes of interests take effect in the order of their proposals, so none may be waiting. `mayRemove` is false
-    // until the log has the entry `beginForwardQueues`, before which no message can be deleted from a forward queue.
-    if (!proposals.isEmpty || !local.forwards.mayRemove) return false;
+    // The end of the interests must not overtake earlier changes of them that still wait for the log.
+    if (!proposals.isEmpty) return false;
+    // Messages can be deleted from forward queues only once the log has the entry that introduces these queues.
+    if (!local.forwards.mayRemove) return false;
     return demand.isReached(host, broker) ? this.#discardKept(broker, host) : this.#discardAll(broker, host);
   }
 
@@ -302,14 +303,18 @@ export class MasterLinks {
    */
   #discardAll(broker: string, host: string): boolean {
     const { local, links } = this.#context;
-    // Messages that are bound to a broken link first return to the queue. That does no harm if the next entry fails.
+    // Messages that are bound to a broken link first return to the queue, so that the purge includes them. If a later
+    // step fails, they just wait there.
     const isOpen = (link: string): boolean => links.get(link)?.state === 'open';
     if (!rerouteCopiesFor(local, broker, host, isOpen) || !this.#endInterests(broker, host)) return false;
     local.forwards.purge(forwardQueueIn(host, broker));
     return true;
   }
 
-  /** The broker is reached. If it has returned without its data, the messages for its former subscribers go. */
+  /**
+   * The broker is reached, so it has a backlog only if it has returned without its data. The messages for its former
+   * subscribers are then *kept*, in case the data is restored. This deletes them.
+   */
   #discardKept(broker: string, host: string): boolean {
     const { local, replaced } = this.#context;
     const queue = forwardQueueIn(host, broker);

@@ -5,13 +5,13 @@ import type { LinkStore } from './protocol/link-types.ts';
 import type { Link } from './protocol/link.ts';
 
 /**
- * The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. A broker's
- * *incarnation* rises when it loses data. `since[0]` is the incarnation in which it has asked for a topic. A *twin* is
- * a second broker with the same id.
+ * Answers a link's questions about its remote broker. A broker's id is unique only within the link's virtual host. Its
+ * *incarnation* is a number that rises when it loses data.
  *
- * - `receiverOf` returns the broker as the link's series records it, with a mark for any host but the default.
- * - `latestIncarnation` returns the highest one that the link's series or the broker's interests have; 0: none.
- * - `isTwin` tells whether another link of the host is connected to that id with another incarnation.
+ * - `receiverOf` returns the broker as the log records it for the link, with a mark for any host but the default.
+ * - `latestIncarnation` returns the broker's highest incarnation that the log knows; 0: none. The log has one with the
+ *   link's *series* of numbered messages, and one with each *interest*, its note that the broker wants a topic.
+ * - `isTwin` tells whether another link of the host is connected to a second broker with the same id.
  */
 export function peerStore(
   local: LocalBroker,
@@ -28,6 +28,7 @@ export function peerStore(
       const peer = local.state.seriesOf(link)?.peer;
       let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
       const group = local.state.interests.groups().find((one) => one.broker === broker && one.host === host);
+      // `since` says when the interest began. Its first element is the broker's incarnation at that time.
       for (const { since } of group?.byDestination.values() ?? []) latest = Math.max(latest, since[0]);
       return latest;
     },

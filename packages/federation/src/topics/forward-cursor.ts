@@ -163,8 +163,8 @@ export class ForwardCursor {
   }
 
   /**
-   * A message has returned to the queue, or may be tried again. Unless its lane is skipped, the cursor moves back to the
-   * message. `#frontier` moves back too, so that `skip` cannot jump over the message.
+   * A message has returned to the queue, or may be tried again. Unless its lane is skipped, the cursor moves back to
+   * the message. `#frontier` moves back too, so that `skip` cannot jump over the message.
    */
   returnTo(message: WaitingForward, sharedLane: string | null): void {
     this.#rotation?.noteReturn(message);

@@ -8,9 +8,7 @@ import type { LinkContext } from '../link-context.ts';
 import type { GapNotice } from '../protocol/messages.ts';
 import { anySize } from '../routing/message-router.ts';
 
-/**
- * A notice goes directly before the next message for its broker. Without such a message, notices go at this interval.
- */
+/** The interval of the notices for a broker that gets no messages. Otherwise a notice precedes its next message. */
 const reportEveryMs = 1000;
 /** No route is this long, so a notice with more hops has gone in a circle. */
 const hopsMax = 64;
@@ -40,12 +38,15 @@ const noticeBytes = 150;
 export class GapReporter {
   readonly #context: LinkContext;
   readonly #connections: ConnectionPort;
+  /**
+   * One *record* (`BrokerGap`) for each broker that must be told. `#missed.changed` has those that are due a report.
+   */
   readonly #missed: MissedTopics;
-  /** By link. */
+  /** By link: the topics of the non-stored messages that its connection has lately carried. */
   readonly #carried = new Map<string, CarriedTopics>();
-  /** The keys of `untoldGaps`, with this master's proposals. */
+  /** The keys that the log's `untoldGaps` will have once this master's proposals are applied. */
   readonly #loggedUntold: Set<string>;
-  /** The records of this broker itself whose entries wait for the log. */
+  /** The records of losses for this broker's own subscribers, for which `#tellSubscribers` has queued a proposal. */
   readonly #proposing = new WeakSet<BrokerGap>();
   #nextReportMs = 0;
 
@@ -83,7 +84,7 @@ export class GapReporter {
     for (const [broker] of to) {
       const missed = this.#missed.get(broker, hostOf(destination));
       if (missed === undefined || !this.#missed.changed.has(missed)) continue;
-      // Only the notices that a message follows count for the rate limit, so that notices cannot keep all messages out.
+      // This notice counts for the link's rate limit. The periodic ones do not, or they could use up all of a low rate.
       const bytes = noticeBytes + [...missed.topics].join().length;
       links.get(link)!.spendRate(bytes, local.now());
       this.#report(missed);
@@ -101,16 +102,17 @@ export class GapReporter {
     this.#carried.delete(link);
   }
 
-  /** `demanded`: the routes that have changed. `changes`: the resulting changes of interests. */
-  handleDemandChanges(demanded: readonly DemandChange[], changes: readonly InterestChange[]): void {
+  /** A *route* says over which link a broker wants a destination. Changes of routes can begin or end interests. */
+  handleDemandChanges(routeChanges: readonly DemandChange[], interestChanges: readonly InterestChange[]): void {
     const { local, demand } = this.#context;
-    for (const { destination, broker, interest } of changes) {
+    for (const { destination, broker, interest } of interestChanges) {
+      // An interest that ends while its broker is unreachable was not withdrawn by that broker.
       const hasExpired = interest === null && demand.findAnyRoute(hostOf(destination), broker) === undefined;
       if (hasExpired) local.unstored.noteMissedNow(broker, destination);
     }
     if (this.#missed.isEmpty) return;
     // A notice that has had no route may have one now, and then goes at once.
-    for (const { destination, broker } of demanded) {
+    for (const { destination, broker } of routeChanges) {
       const missed = this.#missed.get(broker, hostOf(destination));
       if (missed === undefined) continue;
       this.#missed.changed.add(missed);
@@ -122,6 +124,8 @@ export class GapReporter {
   receive(notice: GapNotice, host: string): void {
     const { local, self, demand } = this.#context;
     const { broker, hops } = notice;
+    // Every broker has an interest in its temporary destinations, which shows that it exists even while it has no
+    // route.
     const isKnown =
       broker === self.broker ||
       demand.findAnyRoute(host, broker) !== undefined ||
@@ -133,18 +137,21 @@ export class GapReporter {
     if (missed !== undefined) this.#report(missed);
   }
 
+  /** Tells the record's broker as much as possible now. The topics without an open link stay in the record. */
   #report(missed: BrokerGap): void {
     const { self, demand } = this.#context;
     this.#missed.changed.delete(missed);
     if (missed.broker === self.broker) return this.#tellSubscribers(missed);
-    const general = demand.findAnyRoute(missed.host, missed.broker);
-    if (general !== undefined)
-      for (const [link, topics] of this.#takeRoutedTopics(missed, general.link)) this.#send(link, missed, topics);
+    const anyRoute = demand.findAnyRoute(missed.host, missed.broker);
+    if (anyRoute !== undefined)
+      for (const [link, topics] of this.#takeRoutedTopics(missed, anyRoute.link)) this.#send(link, missed, topics);
     if (missed.topics.size === 0) this.#missed.delete(missed);
     this.#logUntold(missed);
   }
 
-  /** The entry waits in line with the messages from links, and includes the losses that are noted until its turn. */
+  /**
+   * Logs a gap for local subscribers. The proposal reads the record only when it runs, so it covers later losses too.
+   */
   #tellSubscribers(missed: BrokerGap): void {
     const { local, proposals } = this.#context;
     if (this.#proposing.has(missed)) return;
@@ -157,20 +164,20 @@ export class GapReporter {
   }
 
   /**
-   * Removes the topics that an open link can report from the record, and returns them by link. It also removes those
-   * that filters keep from the broker. The others stay for a later notice.
+   * Returns the topics that can be reported now, by the open link for each, and removes them from the record. A topic
+   * that filters keep from the broker is removed without a report. The other topics stay for a later notice.
    */
-  #takeRoutedTopics(missed: BrokerGap, generalLink: string): ReadonlyMap<string, readonly string[]> {
+  #takeRoutedTopics(missed: BrokerGap, fallbackLink: string): ReadonlyMap<string, readonly string[]> {
     const { local, links } = this.#context;
     const { broker, topics } = missed;
     const byLink = new Map<string, string[]>();
     for (const topic of topics) {
-      const way = this.#findWay(missed, topic, generalLink);
+      const way = this.#findWay(missed, topic, fallbackLink);
       if (way === null) {
         if (local.state.isExcluded(topic, broker, [])) topics.delete(topic);
         continue;
       }
-      // The routes of a link that has just broken end over several turns.
+      // A link that has just broken can still have routes, because they are removed gradually.
       if (links.get(way.link)?.state !== 'open') continue;
       byLink.getOrInsert(way.link, []).push(way.reportedAs);
       topics.delete(topic);
@@ -179,28 +186,32 @@ export class GapReporter {
   }
 
   /**
-   * A topic's name takes the way of its messages, so it passes no filter that stops them. A pattern without such a way
-   * takes `generalLink`, which leads to the broker regardless of filters, and is then reported as all topics.
+   * Chooses the link for a topic's notice; null: there is none. The notice takes the same link as the topic's messages,
+   * so that the topic's name passes no filter that stops them. If a pattern has no such link, it takes `fallbackLink`,
+   * and is reported as "all topics", which reveals no name.
    */
   #findWay(
     { broker, host }: BrokerGap,
     topic: string,
-    generalLink: string,
+    fallbackLink: string,
   ): { link: string; reportedAs: string } | null {
     const link = this.#context.router.linkTo({ destination: topic, path: [], bytes: anySize }, broker);
     if (link !== undefined) return { link: link.name, reportedAs: topic };
-    return hasWildcard(topic) ? { link: generalLink, reportedAs: inHost(host, allTopics) } : null;
+    return hasWildcard(topic) ? { link: fallbackLink, reportedAs: inHost(host, allTopics) } : null;
   }
 
-  /** The notice overtakes the link's outbox. Its timestamps keep the mark off the older messages that wait there. */
+  /**
+   * The notice overtakes the messages in the link's outbox. Its times keep those older ones from getting `gap:true`.
+   */
   #send(name: string, { broker, firstMs, lastMs, hops }: BrokerGap, topics: readonly string[]): void {
     if (this.#context.links.get(name)?.takesGaps !== true) return;
     const notice = { type: 'gap', broker, topics, firstMs, lastMs, hops: hops + 1 } as const;
     this.#connections.send(name, notice);
-    // A notice has no confirmation either.
+    // Nobody confirms a notice, so it is noted like a non-stored message, and repeated if the connection breaks soon.
     this.#carriedBy(name).addNotice({ ...notice, hops });
   }
 
+  /** Keeps the log's `untoldGaps` in step with the record: it lists the broker while topics are left to report. */
   #logUntold({ key, broker, host, topics, firstMs }: BrokerGap): void {
     const { local, proposals } = this.#context;
     const isUntold = topics.size > 0;

@@ -109,8 +109,8 @@ export class LinkForwarder {
 
   /**
    * Binds messages of the queues to the link. Returns the log position of the first message that still waits, or
-   * Infinity if none waits. Returns null if the log accepts no entry now. The cursors have then passed messages that are
-   * not bound, so the caller must drop the cursors.
+   * Infinity if none waits. Returns null if the log accepts no entry now. The cursors have then passed messages that
+   * are not bound, so the caller must drop the cursors.
    *
    * `keepsLogOrder`: no message may go before an older one. If false, the link is shared fairly during a backlog, among
    * the receiving brokers (`#nextPosition`) and among the publishing brokers (`#findOvertaking`).
@@ -221,8 +221,8 @@ export class LinkForwarder {
   }
 
   /**
-   * Returns the position of the next message to examine; Infinity: there is none. Usually that is the oldest message, so
-   * that a broker with a backlog catches up, and then shares copies again. `upToDateStepEvery` is the exception.
+   * Returns the position of the next message to examine; Infinity: there is none. Usually that is the oldest message,
+   * so that a broker with a backlog catches up, and then shares copies again. `upToDateStepEvery` is the exception.
    */
   #nextPosition(sources: readonly Source[], keepsLogOrder: boolean): number {
     const servesUpToDate = !keepsLogOrder && this.#steps % upToDateStepEvery === 0;

@@ -58,8 +58,8 @@ export class OriginRotation {
   /** The messages before this position belong to groups. */
   #assignedBefore = 0;
   /**
-   * A virtual clock that counts bytes, as in fair queueing: the `dueAt` of the group that has sent last. No group counts
-   * as due before this time, so a group saves up no share while it has no messages.
+   * A virtual clock that counts bytes, as in fair queueing: the `dueAt` of the group that has sent last. No group
+   * counts as due before this time, so a group saves up no share while it has no messages.
    */
   #byteClock = 0;
   /** The positions that the link has chosen in this turn. The queue still has them. */
@@ -112,8 +112,9 @@ export class OriginRotation {
   }
 
   /**
-   * Returns a message that must go before `next`, the link's next message in log order; null: there is none. A group can
-   * overtake if it is due before the group of `next`, and its oldest message may be sent. The earliest such group wins.
+   * Returns a message that must go before `next`, the link's next message in log order; null: there is none. A group
+   * can overtake if it is due before the group of `next`, and its oldest message may be sent. The earliest such group
+   * wins.
    */
   findOvertaking(next: WaitingForward, maySend: (message: WaitingForward) => boolean): WaitingForward | null {
     const own = this.#groupOfOrigin.get(originOf(next));

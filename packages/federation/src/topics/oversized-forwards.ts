@@ -1,7 +1,7 @@
 import type { ForwardQueue, MasterForwards, OversizedMessages, WaitingForward } from '@lockstep/core';
 
-/** The pause before the next attempt doubles with each one that fails. */
-const pauseMs = 1000;
+/** The pause before an attempt. It doubles with each attempt that fails, up to `pauseMsMax`. */
+const firstPauseMs = 1000;
 const pauseMsMax = 30_000;
 /** If the last messages of a group were tried and have not come back within this time, they count as accepted. */
 const staleMs = 5000;
@@ -21,7 +21,7 @@ interface Group {
   pauseMs: number;
   /** When `takeDue` next releases messages of the group, or forgets the group if it has none. */
   dueMs: number;
-  /** The number of messages in the last attempt; 0: one of them has come back since, or there was no attempt yet. */
+  /** The number of messages in the *open* attempt, which has not failed so far; 0: no attempt is open. */
   tried: number;
 }
 
@@ -51,10 +51,7 @@ export class OversizedForwards {
     return this.#groups.size > 0 && this.#groups.get(`${queue} ${destination}`)?.positions.has(position) === true;
   }
 
-  /**
-   * Notes a message that is too large. While the group has `tried` messages, any such message counts as a failed
-   * attempt.
-   */
+  /** Notes a message that is too large. If its group has an open attempt, that attempt counts as failed. */
   add({ name: queue, broker }: ForwardQueue, { destination, position, bytes }: WaitingForward, nowMs: number): void {
     const key = `${queue} ${destination}`;
     let group = this.#groups.get(key);
@@ -65,8 +62,8 @@ export class OversizedForwards {
         broker,
         positions: new Set(),
         bytesMax: 0,
-        pauseMs,
-        dueMs: nowMs + pauseMs,
+        pauseMs: firstPauseMs,
+        dueMs: nowMs + firstPauseMs,
         tried: 0,
       };
       this.#groups.set(key, group);
@@ -90,14 +87,16 @@ export class OversizedForwards {
     this.dueMs = Infinity;
     for (const [key, group] of this.#groups) {
       if (group.dueMs <= nowMs) {
-        const tried = this.#present(group).slice(0, group.tried * 2 || 1);
-        if (tried.length === 0) {
+        const attemptSize = group.tried === 0 ? 1 : 2 * group.tried;
+        const attempt = this.#listRemaining(group).slice(0, attemptSize);
+        if (attempt.length === 0) {
           this.#groups.delete(key);
           continue;
         }
-        for (const position of tried) if (group.positions.delete(position)) due.push({ queue: group.queue, position });
-        group.tried = tried.length;
-        group.dueMs = nowMs + (group.positions.size === 0 ? staleMs : pauseMs);
+        for (const position of attempt)
+          if (group.positions.delete(position)) due.push({ queue: group.queue, position });
+        group.tried = attempt.length;
+        group.dueMs = nowMs + (group.positions.size === 0 ? staleMs : firstPauseMs);
       }
       this.dueMs = Math.min(this.dueMs, group.dueMs);
     }
@@ -108,7 +107,7 @@ export class OversizedForwards {
   list(): readonly OversizedMessages[] {
     return [...this.#groups.values()].flatMap((group) => {
       const { destination, broker, tried, bytesMax } = group;
-      const messages = this.#present(group).length + tried;
+      const messages = this.#listRemaining(group).length + tried;
       return messages === 0 ? [] : [{ destination, broker, messages, bytesMax }];
     });
   }
@@ -122,7 +121,7 @@ export class OversizedForwards {
     if (groups.some(([, { tried }]) => tried > 0)) return null;
     let count = 0;
     for (const [key, group] of groups) {
-      const positions = this.#present(group).toSorted((one, other) => one - other);
+      const positions = this.#listRemaining(group).toSorted((one, other) => one - other);
       count += positions.length;
       while (positions.length > 0)
         if (!this.#forwards.drop(group.queue, positions.splice(0, droppedPerEntryMax), 'purged')) return null;
@@ -135,7 +134,7 @@ export class OversizedForwards {
    * Returns the group's positions that are still in the queue. Expiry, limits and operators remove messages without
    * notice.
    */
-  #present({ queue, positions }: Group): readonly number[] {
+  #listRemaining({ queue, positions }: Group): readonly number[] {
     for (const position of positions)
       if (this.#forwards.next(queue, position)?.position !== position) positions.delete(position);
     return [...positions];

@@ -3,9 +3,12 @@ import { isOtherProduct, keyInHost } from '@lockstep/core';
 import { presenceIn } from '../demand/demand-route.ts';
 import type { LinkContext } from '../link-context.ts';
 
-/** Two brokers notice the end of their connection at times that differ by up to this part of `holdMs`. */
+/**
+ * `holdMs` is how long a broker keeps topic messages for another one that it cannot reach. Two brokers notice the end
+ * of their connection at times that differ by up to this part of `holdMs`.
+ */
 const noticeMarginShare = 1 / 4;
-/** After a fail-over, links return within this part of `holdMs`: 15 s if that is a minute. */
+/** After a fail-over, links return within this part of `holdMs`: 15 s if `holdMs` is a minute. */
 const failOverShare = 1 / 4;
 /** The clock of the other broker may be behind by this much. */
 const clockMarginMs = 1000;
@@ -16,7 +19,7 @@ interface Outage {
   readonly host: string;
   /** The source keeps no messages from this time on. */
   readonly gapFromMs: number;
-  /** The subscribers have been told while the outage lasts. */
+  /** The first mark has been reported. */
   isReported: boolean;
 }
 
@@ -25,13 +28,16 @@ interface Outage {
  * this one, directly or through others. A source keeps its messages for an unreachable subscriber only for `holdMs`,
  * and another product keeps none.
  *
- * For example, the link from Paris is down from 12:00 to 12:05. Paris keeps the messages up to 12:01, and sends them at
- * 12:05, so the gap comes behind these. A subscriber here gets `gap:true` with its first message that was sent after
- * 12:01, which may come from a local producer. It gets it again with the first one that was sent after 12:03, halfway
- * through the gap, because Paris has dropped further messages since the first mark.
+ * The class reports *marks*. A mark is a time: each subscriber gets `gap:true` with its first message that was sent at
+ * that time or later. For example, `holdMs` is a minute:
  *
- * The second mark must come after the messages that Paris has kept, and no later than the first one after the gap. This
- * broker knows neither end of the gap exactly, and the middle is furthest from both.
+ *   12:00   The link from Paris breaks. Paris keeps its messages.
+ *   12:01   Paris begins to drop new messages. `reportDue` reports the first mark, 12:01.
+ *   12:05   The link returns, and Paris sends what it has kept. `#endOutage` reports the second mark, 12:03.
+ *
+ * The second mark is needed because a local producer's message may have used up the first, while Paris went on dropping
+ * messages. It must lie after the messages that Paris has kept, and not after its first new one. This broker knows
+ * neither end of the gap exactly, so it takes the middle.
  */
 export class SourceOutages {
   readonly #context: LinkContext;
@@ -104,32 +110,32 @@ export class SourceOutages {
    * this broker. Null: it is a new source.
    */
   #assumeGapStart(broker: string): number | null {
-    // The link's subscriptions there have ended with the previous mastership.
+    // Another product keeps nothing, and the link's subscriptions there have ended with the previous master.
     if (isOtherProduct(broker)) return this.#startedMs;
     if (!this.#earlierSenders.has(broker)) return null;
-    // A new master does not know for how long a source has been away. It assumes that the earliest drop comes just
-    // after the time in which links return from a fail-over. A gap starts one margin after its earliest drop.
+    // A new master does not know for how long a source has been away. It reports a gap only if the source returns later
+    // than is usual after a fail-over. `#endOutage` subtracts `noticeMarginShare`, so that share is added here.
     return this.#startedMs + (failOverShare + noticeMarginShare) * this.#context.options.holdMs;
   }
 
   /**
-   * Whether an open link that brings topic messages leads to the broker. A broker behind a neighbour is known only by its
-   * *general route* (`presenceIn`), which says that it can be reached. It announces that route over duplex links.
+   * Whether an open link that brings topic messages leads to the broker. The broker is either that link's peer, or lies
+   * further on and has announced its presence over the link. It can announce that only over links that send both ways.
    */
   #isReached(broker: string, host: string): boolean {
     const { links, linkOptions, demand } = this.#context;
     const routedOver = demand.findRoute(presenceIn(host), broker)?.link;
     for (const [name, { state, peer, filter }] of links) {
+      // Only a link to another product sets `fetchesTopics`. Any other link brings topics if it `takes` messages at
+      // all.
       const { takes, fetchesTopics = takes } = linkOptions.get(name)!;
-      const brings = state === 'open' && filter.host === host && fetchesTopics;
-      if (brings && (peer === broker || name === routedOver)) return true;
+      const bringsTopics = state === 'open' && filter.host === host && fetchesTopics;
+      if (bringsTopics && (peer === broker || name === routedOver)) return true;
     }
     return false;
   }
 
-  /**
-   * Logs the gap. Each topic subscriber in the host gets `gap:true` with its first message sent at `fromMs` or later.
-   */
+  /** Reports a mark to all topic subscribers in the host, through the log. */
   #report(host: string, fromMs: number): void {
     const { local, proposals } = this.#context;
     // `proposals` repeats the call until the log accepts the entry.

@@ -39,7 +39,7 @@ export class TopicForwarding {
   readonly #readers = new Map<string, Set<LinkForwarder>>();
   /** The queues that each link may read in this turn, by the link's name. */
   readonly #queuesByLink = new Map<string, ForwardQueue[]>();
-  /** The sending links and the version of `NetworkLinks`, as of the last turn in which a queue had messages. */
+  /** What `#takeNetworkChange` saw last: the sending links, and the version of the map of all brokers' links. */
   #network = { sending: [] as readonly AnyLink[], networkLinksVersion: 0 };
   #nowMs = 0;
   #dueMs = Infinity;
@@ -55,13 +55,16 @@ export class TopicForwarding {
     return Math.min(this.#dueMs, this.oversized.dueMs);
   }
 
-  /** Routes have changed, so topic messages that a link has skipped may take that link now. */
+  /**
+   * A *route* says over which link a broker wants a destination. After a change, skipped messages may be able to go.
+   */
   handleDemandChanges(changes: readonly DemandChange[]): void {
     if (this.#queues.size === 0) return;
     for (const { broker, destination } of changes) {
       if (!isTopicDemand(destination) && !isPresence(destination)) continue;
-      // A pattern, the route for replies or the route to the broker itself (`isPresence`) can affect any topic.
-      const topic = isNamedTopic(destination) && !hasWildcard(destination) ? destination : null;
+      // Other routes can affect all topics: those for a pattern, for temporary destinations, or for the broker itself.
+      const isOneTopic = isNamedTopic(destination) && !hasWildcard(destination);
+      const topic = isOneTopic ? destination : null;
       this.reconsider(forwardQueueIn(hostOf(destination), broker), topic);
     }
   }
@@ -96,8 +99,8 @@ export class TopicForwarding {
 
   /**
    * Lets the link take messages: see `LinkForwarder.forward`. Returns the log position before which no message waits
-   * for the link any more. That is Infinity if nothing waits or the link does not send, and 0 if the log has accepted
-   * nothing.
+   * for the link any more. That is Infinity if nothing waits or the link does not send. If the log accepts no entry
+   * now, any message may still wait, so the result is 0.
    */
   forward(link: AnyLink, keepsLogOrder: boolean): number {
     if (this.#queues.size === 0 || !link.isSending) return Infinity;
@@ -145,13 +148,15 @@ export class TopicForwarding {
   }
 
   /**
-   * The links that can carry messages to the queue's broker. A missing route does not rule a link out: a neighbour
-   * whose best route leads back through this broker announces none, although it may have a way around a filter.
+   * The links that can carry messages to the queue's broker. Normally these are the links with a route to it. If links
+   * have filters, a detour may be needed, so every link counts that leads there on the map (`NetworkLinks`). A detour
+   * can lack a route, because a neighbour announces none if its own best route leads back through this broker.
    */
   #linksTo({ broker, host }: ForwardQueue): Iterable<string> {
     const { demand } = this.#context;
     const { networkLinks } = this.#forwards;
-    if (!networkLinks.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
+    const mayNeedDetour = networkLinks.hasFilters(host) && demand.isReached(host, broker);
+    if (!mayNeedDetour) return demand.linksTo(broker);
     return new Set([...demand.linksTo(broker), ...networkLinks.allLinksTo(broker, host)]);
   }
 

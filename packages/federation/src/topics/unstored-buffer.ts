@@ -20,8 +20,8 @@ export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
  *
  * - `pending`: this broker is still giving the message to its own nodes, or applying the stored messages before it.
  * - `ready`: the message may leave.
- * - `void`: the message never leaves. Its producer's node has lost its lease, and publishes it again if it returns. So
- *   `take` removes it without counting a drop.
+ * - `void`: the message never leaves. Its producer's node has lost contact with the master, and publishes the message
+ *   again if it returns. So `take` removes it without counting a drop.
  *
  * A message's `after` is its place in the order: it follows the stored messages up to that log position. For example,
  * the log has the stored messages S1 at position 40 and S2 at 41, and N was published between them, so its `after` is
@@ -34,12 +34,9 @@ export class UnstoredBuffer {
   readonly #messages = new Fifo<UnstoredMessage>();
   /** The sum of `sizeOf` the waiting messages. */
   #bytes = 0;
-  /**
-   * The messages are numbered from 1. Those up to `#released` are known to be due, and those up to `#taken` are gone. A
-   * released message is never `pending`. `take` may also send messages that are not released, so `#taken` can be the
-   * higher number.
-   */
+  /** The messages are numbered from 1. `release` has found those up to this number due, and not `pending`. */
   #released = 0;
+  /** The messages up to this number are gone. It can exceed `#released`, because `take` needs no release. */
   #taken = 0;
 
   /** All waiting messages may leave at once, so the buffer holds no more bytes than the link may send in a second. */
@@ -72,7 +69,8 @@ export class UnstoredBuffer {
    * `pending`. Returns the number of the last released message; null: this call has released none.
    */
   release(beforePosition: number): number | null {
-    const from = (this.#released = Math.max(this.#released, this.#taken));
+    this.#released = Math.max(this.#released, this.#taken);
+    const from = this.#released;
     for (; this.#released < this.#taken + this.#messages.size; this.#released++) {
       const next = this.#messages.at(this.#released - this.#taken)!;
       if (next.after >= beforePosition || next.state() === 'pending') break;
@@ -80,7 +78,10 @@ export class UnstoredBuffer {
     return this.#released === from ? null : this.#released;
   }
 
-  /** Sends the messages up to that number that come before that log position. False: one of them is still `pending`. */
+  /**
+   * Sends messages until one has a number above `through`, or does not come before that log position. Returns false if
+   * it had to stop earlier, at a message that is still `pending`.
+   */
   take(through: number, beforePosition: number, send: (message: ForwardedMessage) => void): boolean {
     while (this.#taken < through && (this.#messages.peek()?.after ?? Infinity) < beforePosition) {
       const state = this.#messages.peek()!.state();
