@@ -58,15 +58,14 @@ export class BoundSeries<T> {
   }
 
   /**
-   * The number that the transfer of a bound message reports as settled. It tells the receiver two things:
+   * Returns the number that the sender reports as settled when it sends the bound message `number`. For example, the
+   * answers "up to 4" and "up to 6" are committed, and then message 9 is bound. Message 9 always reports 4.
    *
-   * - The receiver may forget its refusals up to that number. The number lags by one answer, so that the sender can ask
-   *   for the last answer again if a repair of its damaged log has lost that answer.
-   * - The messages that the receiver refused up to that number were back in their queues when the sender chose this
-   *   message, so this message does not overtake them. The number is therefore fixed at the binding, however late and
-   *   often the message is sent.
-   *
-   * `number` must be bound.
+   * - The report lags by one answer, because the receiver forgets its refusals up to the reported number. If a repair
+   *   of the sender's damaged log loses the last answer, the sender can still ask for that answer again.
+   * - The report is fixed at the binding, because it also promises that message 9 overtakes no message that was refused
+   *   up to 4. Those messages were back in their queues when the sender chose message 9. Messages that returned after
+   *   the binding were not.
    */
   settledFor(number: number): number {
     return this.#settledAtBinding[number - this.#settled - 1]!;

@@ -3,10 +3,15 @@ import { isWellFormedName, prefixOf } from '@lockstep/kernel';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 
-/** Longer patterns go into the index, because `subtreesOf` takes time with the square of this length. */
+/**
+ * A *subtree* is a pattern whose only wildcard is a final `>` after other levels, such as `/topic/user.ann.>`. A
+ * pattern with more characters than this does not count as one, because the time of `subtreesOf` is quadratic in the
+ * length.
+ */
 const subtreeLengthMax = 256;
-/** Memory for a level in the index. The first `sharedLevels` of a pattern count as shared with other patterns. */
+/** The approximate memory that one level of a pattern takes in a `DestinationIndex`. */
 const levelBytes = 256;
+/** The estimate assumes that a pattern shares this many leading levels with other patterns, at no cost. */
 const sharedLevels = 5;
 
 /**
@@ -17,11 +22,11 @@ const sharedLevels = 5;
  * takes only one entry of one map: it needs no map of its brokers, and no place in the index of patterns.
  */
 export class DemandTable<T extends { readonly broker: string }> {
-  /** A single value, or the values by broker once a second broker has come. No inner map is empty. */
+  /** The value itself while only one broker has wanted the destination, else a map by broker, which is never empty. */
   readonly #byDestination = new Map<string, T | Map<string, T>>();
-  /** The valid patterns in `#byDestination` that are not subtrees: see `isSubtree`. */
+  /** The index of the valid patterns in `#byDestination` that are not subtrees. */
   readonly #patterns = new DestinationIndex<string>();
-  /** The number of subtrees in `#byDestination`. `patternsOf` finds them there by their text. */
+  /** The number of subtrees in `#byDestination`. They need no index: `patternsOf` looks up all that could match. */
   #subtreeCount = 0;
 
   has(destination: string): boolean {
@@ -42,15 +47,17 @@ export class DemandTable<T extends { readonly broker: string }> {
   }
 
   /**
-   * The patterns in the table that *cover* the name: they match it, or all that it matches if it has wildcards itself.
+   * Returns the patterns in the table that match the name. If the name has wildcards itself, a pattern must match every
+   * destination that the name matches.
    */
   patternsOf(name: string): readonly string[] {
     if (!isWellFormedName(name)) return [];
     const subtrees = this.#subtreeCount === 0 ? [] : subtreesOf(name).filter((pattern) => this.has(pattern));
     const found = [...subtrees, ...this.#patterns.find(name)];
     if (!hasWildcard(name)) return found;
-    // A queue that collects the messages of a virtual topic can have wildcards in its name. Both searches have taken
-    // them for plain levels, so the results are checked again.
+    // Some queues have wildcards in their names. The two searches above have treated these wildcards as ordinary
+    // levels, so `/queue/a.*` was found for the name `/queue/a.>`, although it matches less. `covers` removes such
+    // results.
     return [...new Set(found)].filter((pattern) => DestinationPattern.parse(pattern)?.covers(name) === true);
   }
 
@@ -64,7 +71,7 @@ export class DemandTable<T extends { readonly broker: string }> {
     return values;
   }
 
-  /** Adds the value, or replaces that of the same destination and broker. */
+  /** Adds the value, or replaces the value for the same destination and broker. */
   set(destination: string, value: T): void {
     const known = this.#byDestination.get(destination);
     if (known === undefined) {
@@ -97,7 +104,6 @@ export function patternBytesOf(destination: string): number {
   return levelBytes * Math.max(1, destination.split('.').length - sharedLevels);
 }
 
-/** A *subtree* is a pattern whose only wildcard is a `>` after other levels, such as `/topic/user.ann.>`. */
 function isSubtree(destination: string): boolean {
   return (
     destination.length <= subtreeLengthMax &&

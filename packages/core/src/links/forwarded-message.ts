@@ -35,9 +35,7 @@ export interface Forward {
   readonly way: ForwardWay;
   /** When the message arrived by a link; 0: it was published here. */
   readonly arrivedMs: number;
-  /**
-   * The number that the message's first broker has assigned to it, for the broker to which this forward queue leads.
-   */
+  /** The number that the origin has assigned to the message for the broker to which this forward queue leads. */
   readonly number: number;
 }
 
@@ -93,14 +91,14 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly destination: string;
   /** When the first broker accepted the message, by its wall clock, in milliseconds since the epoch. */
   readonly timestampMs: number;
-  /** A byte of the wire protocol's own, such as the STOMP version of `headerBlock`. `core` reads only `datedExpiryBit`. */
+  /** A byte for the wire protocol's use, such as the STOMP version of `headerBlock`. `core` reads one bit of it. */
   readonly envelope: number;
   /** The client's header lines, as the first broker received them. */
   readonly headerBlock: Uint8Array;
   readonly body: Uint8Array;
   /**
-   * The first broker's interpretation of those lines, with an expiry time in place of `ttlMs`. Other brokers do not
-   * parse them again (`encodeAttributes`).
+   * The values that the first broker has parsed from `headerBlock`, such as priority and expiry time. A lifetime has
+   * already been converted to an expiry time. Other brokers use these values, and do not parse the lines again.
    */
   readonly attributes: MessageAttributes | null;
   /**
@@ -109,8 +107,8 @@ export interface ForwardedMessage extends DeliveryHistory {
    */
   readonly path: readonly string[];
   /**
-   * Topic messages: the broker that has numbered the message, as `broker/incarnation`. Else empty. The *incarnation* is
-   * a number that rises when that broker loses data.
+   * Topic messages: the broker that has numbered the message, as `broker/incarnation`. Queue messages: empty. The
+   * *incarnation* is a number that rises when that broker loses data.
    */
   readonly origin: string;
   /** Topic messages: the brokers that must receive this copy. Else empty. */
@@ -118,11 +116,11 @@ export interface ForwardedMessage extends DeliveryHistory {
   /** Absent or null: the message is not a dead letter, or `deadLetter` alone tells where it comes from. */
   readonly home?: DeadLetterHome | null;
   /**
-   * Only from a bridge, whose remote broker delivers a message again if its ACK was lost: identifies the message among
-   * those of its link and destination. No consumer and no further broker gets it.
+   * Only for a message that was fetched from another product, which delivers it again if the ACK was lost. The id
+   * reveals such a repetition on the same link and destination. No consumer and no further broker gets the id.
    */
   readonly fetchedId?: string | undefined;
-  /** Only on the wire: the time that is left until a dated expiry. Brokers up to 0.11.0 neither send nor read it. */
+  /** Only on the wire: the time left until the expiry (`withTimeLeft`). Brokers up to 0.11.0 do not know it. */
   readonly leftMs?: number | undefined;
 }
 
@@ -131,9 +129,12 @@ export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: nu
 }
 
 /**
- * Prepares a message with a *dated* expiry for the wire. Such an expiry is not a time that the client has stated: a
- * broker has added a lifetime to its own time, and has set `datedExpiryBit`. The brokers' times can differ, so the
- * receiver gets the time that is left. `nowMs`: the sending broker's time.
+ * Prepares a message with a *dated* expiry for the wire. An expiry is dated if the client has stated a lifetime, and a
+ * broker has added its own time to it. `datedExpiryBit` in the envelope marks such a message. `nowMs`: the sender's
+ * time.
+ *
+ * The brokers' clocks can differ, so the receiver gets the time that is left. For example, a message expires at
+ * 12:00:30 and is sent at 12:00:10. A receiver whose clock shows 12:05:00 lets it expire at 12:05:20.
  */
 export function withTimeLeft(message: ForwardedMessage, nowMs: number): ForwardedMessage {
   const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
@@ -141,8 +142,8 @@ export function withTimeLeft(message: ForwardedMessage, nowMs: number): Forwarde
 }
 
 /**
- * Reverses `withTimeLeft` at the receiver, whose time is `nowMs`. Without `leftMs`, the expiry stays another broker's
- * time, and so loses `datedExpiryBit`.
+ * Reverses `withTimeLeft` at the receiver, whose time is `nowMs`. Without `leftMs`, the expiry can't be converted to
+ * the receiver's clock. The message then loses `datedExpiryBit`, and its expiry counts as a fixed time.
  */
 export function withLocalExpiry({ leftMs, ...message }: ForwardedMessage, nowMs: number): ForwardedMessage {
   if (leftMs === undefined) return { ...message, envelope: message.envelope & ~datedExpiryBit };

@@ -1,16 +1,19 @@
 /**
- * A note that a broker was set up with empty data (ADR 0055), as a new cluster under its old id. A broker's
+ * A note that a broker was *founded*: set up with empty data, as a new cluster under its old id (ADR 0055). A broker's
  * *incarnation* is a number that rises each time it loses data. The replicated state has two kinds of such notes:
  *
- * - One about this broker, which tells others its first incarnation.
- * - One for each *forward queue*, in which topic messages wait for another broker, if that broker has returned empty.
- *   For example, Lyon returns as incarnation 150 when this log is at position 900. The note for /forward/lyon then has
- *   these two numbers, and the older messages are kept in case Lyon's former data comes back.
+ * - One note about this broker, from which other brokers learn its first incarnation.
+ * - One note for each other broker that has returned empty. It has the name of that broker's *forward queue*, in which
+ *   topic messages wait for the broker.
+ *
+ * For example, Lyon returns empty as incarnation 150 when this broker's log is at position 900. The note /forward/lyon
+ * then has `incarnation` 150 and `through` 900. The messages up to position 900 are kept in case Lyon's former data
+ * comes back.
  */
 export interface Founding {
-  /** The forward queue, or `ownFounding`. */
+  /** Identifies the note: the name of a forward queue, or `ownFounding`. */
   readonly name: string;
-  /** The first incarnation of the new cluster. In a log entry, 0 deletes the note. */
+  /** The first incarnation of the new cluster, or `deletesNote`. */
   readonly incarnation: number;
   /** The messages up to this log position are for the former cluster. */
   readonly through: number;
@@ -19,7 +22,10 @@ export interface Founding {
 /** The name of the note about this broker. No queue has that name. */
 export const ownFounding = '';
 
+/** In a log entry, this value in place of an incarnation deletes the note. */
+const deletesNote = 0;
+
 export function setFounding(foundings: Map<string, Founding>, founding: Founding): void {
-  if (founding.incarnation === 0) foundings.delete(founding.name);
+  if (founding.incarnation === deletesNote) foundings.delete(founding.name);
   else foundings.set(founding.name, founding);
 }

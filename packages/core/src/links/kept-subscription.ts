@@ -13,9 +13,13 @@ export interface KeptSubscription {
   /** Its name at the other broker. No name is used twice. */
   readonly name: string;
   readonly link: string;
-  /** A topic or a pattern, without the mark of a virtual host. */
+  /** A topic or a pattern, without the `@host` that names a virtual host. */
   readonly topic: string;
-  /** `ended`: it is not wanted any more, and must be deleted there. `deleted` removes the record. */
+  /**
+   * - `kept`: the link wants the subscription.
+   * - `ended`: the link does not want it any more, and must delete it at the other broker.
+   * - `deleted`: only in a log entry, which then removes the record.
+   */
   readonly state: (typeof states)[number];
 }
 

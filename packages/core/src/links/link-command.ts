@@ -38,17 +38,21 @@ export type LinkCommand<M = ForwardedMessage> =
   | { readonly type: 'beginReceived'; readonly series: SeriesId }
   /** Receiver: it accepts no further number of the series. */
   | { readonly type: 'endReceived'; readonly series: SeriesId }
-  /** Receiver: stores the message, or records its refusal. `settled`: the sender has the answers up to there. */
+  /** Receiver: stores the message, or records its `refusal`. */
   | {
       readonly type: 'takeOver';
       readonly series: SeriesId;
       readonly number: number;
+      /** The sender has processed the receiver's answers up to this number. */
       readonly settled: number;
       readonly refusal: TransferRefusal | null;
       /**
-       * After a refusal, the receiver also refuses the later messages of that destination, to keep their order
-       * (`ClosedLanes`). True: this transfer is the sender's next attempt, which ends these refusals. Undefined: the
-       * sender is a bridge to another product, which marks no retries. The field is not written to the log.
+       * After a refusal, the receiver also refuses the later messages of that destination, to keep their order. This
+       * field, which is not written to the log, tells the receiver when to accept them again:
+       *
+       * - True: the sender starts again with the oldest refused message, so the receiver stops refusing.
+       * - False: the transfer is not such a retry.
+       * - Undefined: the message comes from another product, which marks no retries.
        */
       readonly isRetry?: boolean | undefined;
       readonly message: M;
@@ -81,7 +85,10 @@ export interface TopicBinding {
   readonly to: readonly string[];
 }
 
-/** A broker has missed topic messages of that virtual host, the first with the timestamp `sinceMs`. */
+/**
+ * A gap of which `broker` has not been told yet: it has missed topic messages of the virtual host `host`. `sinceMs` is
+ * the timestamp of the first missed message.
+ */
 export interface UntoldGap {
   readonly broker: string;
   readonly host: string;

@@ -19,14 +19,17 @@ export interface LinkFilterOptions {
  * `exclude` /topic/news.draft, /topic/news.sport passes, and neither /topic/news.draft nor /queue/jobs does.
  */
 export class LinkFilter {
-  /** The virtual host of the link. A *canonical* name carries a *mark* of its host, and a *plain* name does not. */
+  /**
+   * The link's virtual host. A *canonical* name includes its host, as in /queue@shop/jobs. The *plain* name is
+   * /queue/jobs.
+   */
   readonly host: string;
   /** The patterns as they were given, including invalid ones. */
   readonly options: LinkFilterOptions;
   readonly #include: readonly DestinationPattern[];
   readonly #exclude: readonly DestinationPattern[];
 
-  /** The patterns have no mark of a virtual host, and invalid ones are ignored. Only destinations of `host` pass. */
+  /** The patterns are plain, and invalid ones are ignored. Only destinations of `host` pass. */
   constructor({ include, exclude }: LinkFilterOptions, host: string = defaultHost) {
     this.host = host;
     const parse = (texts: readonly string[]): readonly DestinationPattern[] =>
@@ -37,8 +40,8 @@ export class LinkFilter {
   }
 
   /**
-   * `canonical`: a name or pattern with the mark of its virtual host. A pattern passes if some of its destinations do.
-   * Each message is checked again by its own destination.
+   * Whether a name or pattern may use the link. A pattern passes if some of its destinations do, because each message
+   * is checked again by its own destination.
    */
   passes(canonical: string): boolean {
     if (hostOf(canonical) !== this.host) return false;
@@ -50,10 +53,12 @@ export class LinkFilter {
   }
 
   /**
-   * The plain names and patterns within `destination` whose messages all pass. A pattern is left out if some of its
-   * destinations are excluded, or if it only partly overlaps with an included pattern, because no name or pattern
-   * describes the rest. The filter must be of the default host, like that of a bridge, so that plain names are
-   * canonical.
+   * Returns names and patterns within `destination` whose messages all pass. For example, with `include` /topic/a.x and
+   * /topic/b.>, the result for /topic/a.> is [/topic/a.x].
+   *
+   * A pattern is left out if some of its destinations are excluded, or if it only partly overlaps with an included
+   * pattern, because no name or pattern describes the rest. Call this method only on a filter of the default host,
+   * where plain and canonical names are equal.
    */
   passingParts(destination: string): readonly string[] {
     if (!hasWildcard(destination)) return this.passes(destination) ? [destination] : [];
@@ -80,7 +85,7 @@ export class LinkFilter {
       .filter((text) => anyTopic.overlaps(text) && this.passes(inHost(this.host, text)));
   }
 
-  /** `A::A` is another name for the messages of `A`, so a pattern that excludes `A` excludes `A::A` too. */
+  /** A name of the form `A::A` is an alias of `A`, so a pattern that excludes `A` excludes the alias too. */
   #excludes(destination: string): boolean {
     const target = aliasTargetOf(destination);
     return this.#exclude.some((pattern) => pattern.covers(destination) || (target !== null && pattern.covers(target)));

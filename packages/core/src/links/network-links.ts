@@ -5,34 +5,49 @@ import type { LinkFilterOptions } from './link-filter.ts';
 
 /** A link over which a broker sends, or would send if it were up. */
 export interface LinkExit {
+  /** The broker to which the link leads. */
   readonly peer: string;
   /** The patterns that limit which destinations may use the link. With none, all destinations pass. */
   readonly filter: LinkFilterOptions;
-  /** The `networkTTL` of the sending broker: the most hops that a message may travel from there. */
+  /** The `networkTTL` of the sending broker: the most links that a message may cross on its way to a consumer. */
   readonly ttl: number;
 }
 
 export const linkListKinds = ['own', 'announced', 'inferred'] as const;
 
-/** A list of links: either one link of this broker, or all links of another broker in one virtual host. */
-export interface LinkList {
+/** One link of this broker. */
+interface OwnLink {
+  readonly kind: 'own';
+  /** The link's name. */
+  readonly name: string;
+  readonly host: string;
+  /** Describes the link. An empty list makes `NetworkLinks.set` delete it. */
+  readonly exits: readonly LinkExit[];
+}
+
+/** The links of another broker in one virtual host. */
+interface LinksOfBroker {
   /**
-   * - `own`: `name` is a link of this broker, and `exits` describes it. Empty `exits` delete the link.
-   * - `announced`: `name` is another broker, which has announced its links.
-   * - `inferred`: `name` is another broker, which does not announce its links. They are inferred from the paths on
-   *   which the announcements of further brokers have passed it, so their filters are unknown.
+   * - `announced`: the broker has announced its links, so the list is complete.
+   * - `inferred`: the broker does not announce its links. The list has only those that appear in the paths of other
+   *   brokers' announcements, and their filters are unknown.
    */
-  readonly kind: (typeof linkListKinds)[number];
+  readonly kind: 'announced' | 'inferred';
+  /** The broker's id. */
   readonly name: string;
   readonly host: string;
   readonly exits: readonly LinkExit[];
 }
 
-/** One exit of the list `from`. Its key in `Graph.into` is the broker to which it leads. */
+/** The unit in which the log and snapshots store the links of the network. */
+export type LinkList = OwnLink | LinksOfBroker;
+
+/** One link in a `Graph`. */
 interface Edge {
+  /** The list that contains the link. */
   readonly from: LinkList;
   readonly filter: LinkFilter;
-  /** The number of hops of the longest way that may begin with this link. */
+  /** The most links, including this one, that a message may cross from here on. */
   readonly hopsMax: number;
 }
 
@@ -42,14 +57,17 @@ interface Graph {
   readonly into: Map<string, Edge[]>;
   /** Brokers that appear as the peer of a link, but whose own links are unknown. They may have links to any broker. */
   readonly brokersWithoutList: Set<string>;
-  /** Results of `allLinksTo`. */
+  /** Caches the results of `allLinksTo`. */
   readonly linksByBroker: Map<string, readonly string[]>;
   hasFilters: boolean;
 }
 
+const keyOfOwnLink = (link: string): string => JSON.stringify(link);
+const keyOfBroker = (broker: string, host: string): string => JSON.stringify([host, broker]);
+
 /** A broker has one key per host, so its `announced` list and its `inferred` list replace each other. */
 export const linkListKeyOf = ({ kind, name, host }: Omit<LinkList, 'exits'>): string =>
-  JSON.stringify(kind === 'own' ? name : [host, name]);
+  kind === 'own' ? keyOfOwnLink(name) : keyOfBroker(name, host);
 
 /**
  * The links of all brokers in the network, with their filters. They answer one question: over which of this broker's
@@ -78,12 +96,12 @@ export class NetworkLinks {
     return [...this.#lists.values()].filter(({ kind }) => kind === 'own');
   }
 
-  ofLink(name: string): LinkList | undefined {
-    return this.#lists.get(linkListKeyOf({ kind: 'own', name, host: '' }));
+  ofLink(link: string): LinkList | undefined {
+    return this.#lists.get(keyOfOwnLink(link));
   }
 
-  ofBroker(name: string, host: string): LinkList | undefined {
-    return this.#lists.get(linkListKeyOf({ kind: 'announced', name, host }));
+  ofBroker(broker: string, host: string): LinkList | undefined {
+    return this.#lists.get(keyOfBroker(broker, host));
   }
 
   /** Adds, replaces or deletes a list. Returns false if nothing has changed. */
@@ -112,8 +130,8 @@ export class NetworkLinks {
   }
 
   /**
-   * Returns a copy in which these links of this broker have other filters, for a preview of new settings. `filters` is
-   * by link. A filter of another virtual host than the link's is ignored.
+   * Returns a copy with other filters for some links of this broker, for a preview of new settings. `filters` has the
+   * new filters by the link's name. A filter is ignored if its virtual host is not the link's.
    */
   withFilters(filters: ReadonlyMap<string, LinkFilter>): NetworkLinks {
     const copy = new NetworkLinks();
@@ -125,14 +143,15 @@ export class NetworkLinks {
     return copy;
   }
 
-  /** False: no filter is known in that virtual host. */
+  /** Whether any known link in the virtual host has a filter. */
   hasFilters(host: string): boolean {
     return this.#graphOf(host).hasFilters;
   }
 
   /**
-   * False if, for some hop of the path, all known links between its two brokers stop the destination. `path` begins
-   * with a neighbour, and the hop to that neighbour is not checked.
+   * Whether the destination can travel along `path`, a list of brokers that begins with a neighbour. For the path
+   * [paris, lyon], the result is false if links from Paris to Lyon are known and all of them stop the destination. The
+   * hop from this broker to Paris is not checked.
    */
   admits(destination: string, path: readonly string[]): boolean {
     if (path.length === 1) return true;
@@ -156,27 +175,29 @@ export class NetworkLinks {
     const { into, brokersWithoutList } = this.#graphOf(hostOf(destination));
     const admits = ({ filter }: Edge): boolean => filter.passes(destination);
     const leavesPassedBroker = ({ from }: Edge): boolean => from.kind !== 'own' && passed.includes(from.name);
+    // A broker whose links are unknown may have a link to `broker`, so a way to it is worth trying.
     const onward = findLinks(into, broker, brokersWithoutList, (edge) => !leavesPassedBroker(edge) && admits(edge));
     if (onward.length > 0 || passed.length === 0) return onward;
-    // The second search allows ways back through brokers that the message has passed. It uses only known links, and
-    // does not assume that a broker with unknown links leads to `broker`. A passed broker knows its own neighbours
-    // better than this one does, so the message must not go back on a guess.
+    // The second search allows ways back through brokers that the message has passed, but only over known links. A
+    // passed broker knows its own neighbours better than this broker does, so the message must not go back on a guess.
     return findLinks(into, broker, [], admits);
   }
 
   /**
-   * Whether filters stop the destination on every way to the broker. False if no way to it is known at all. `doubtful`:
-   * brokers that may have links which are unknown here. They, and the brokers that do not announce their links, are
-   * assumed to have an unfiltered link to `broker`.
+   * Whether it is certain that filters stop the destination on every way to the broker. False if no way is known at
+   * all. `doubtful`: brokers whose lists may lack some of their links.
+   *
+   * A wrong true would lose messages, so this method assumes more links than `linksTo` does. `linksTo` assumes an
+   * unfiltered link to `broker` only at brokers without a list. This method also assumes one at each broker whose list
+   * may be incomplete: the `doubtful` ones, and those with an `inferred` list.
    */
   stops(destination: string, broker: string, doubtful: readonly string[]): boolean {
     const host = hostOf(destination);
     const { into, hasFilters } = this.#graphOf(host);
     if (!hasFilters || this.allLinksTo(broker, host).length === 0) return false;
     const unannounced = [...into.keys()].filter((name) => this.ofBroker(name, host)?.kind !== 'announced');
-    return (
-      findLinks(into, broker, [...unannounced, ...doubtful], ({ filter }) => filter.passes(destination)).length === 0
-    );
+    const admits = ({ filter }: Edge): boolean => filter.passes(destination);
+    return findLinks(into, broker, [...unannounced, ...doubtful], admits).length === 0;
   }
 
   /** Like `linksTo`, as if there were no filters. */
@@ -199,8 +220,8 @@ export class NetworkLinks {
     for (const from of this.#lists.values())
       for (const { peer, filter, ttl } of from.host === host ? from.exits : []) {
         if (!graph.into.has(peer)) graph.into.set(peer, []);
-        // A way that begins with another broker's link is one hop shorter than that broker's `networkTTL`, because that
-        // broker passes a route on only if one more hop is allowed.
+        // Another broker's `networkTTL` also counts the hop that brings the message to that broker. If Paris has 3, a
+        // message from here crosses one link to Paris, and at most 2 links from Paris on.
         const hopsMax = from.kind === 'own' ? ttl : ttl - 1;
         graph.into.get(peer)!.push({ from, filter: new LinkFilter(filter, host), hopsMax });
         if (this.ofBroker(peer, host) === undefined) graph.brokersWithoutList.add(peer);
@@ -211,8 +232,8 @@ export class NetworkLinks {
 }
 
 /**
- * Returns this broker's links that lead to `broker` over open edges, the shortest way first. The search runs backwards
- * from `broker`. The brokers in `assumedNeighbours` are assumed to be one hop away from it.
+ * Returns the names of this broker's links that lead to `broker` over edges that `isOpen` accepts, the shortest way
+ * first. The search runs backwards from `broker`. Each of `assumedNeighbours` counts as one hop away from `broker`.
  */
 function findLinks(
   into: Graph['into'],
@@ -227,7 +248,7 @@ function findLinks(
   for (const [to, hops] of distances)
     for (const edge of into.get(to) ?? []) {
       const { kind, name } = edge.from;
-      const isTooLong = hops >= edge.hopsMax;
+      const isTooLong = hops + 1 > edge.hopsMax;
       const isVisited = kind !== 'own' && distances.has(name);
       if (isTooLong || isVisited || !isOpen(edge)) continue;
       if (kind === 'own') links.push(name);

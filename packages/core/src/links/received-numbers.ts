@@ -4,16 +4,17 @@ import { assert } from '@lockstep/kernel';
 export type NumberRange = readonly [first: number, last: number];
 
 /**
- * While no routes are noted, only this many ranges are kept, and the lowest are forgotten. That is the case below
- * *feature level* 6, the version of the formats that all nodes of this broker support.
+ * The most ranges that are kept while `noteRoute` has never been called. The lowest ranges are forgotten first. Routes
+ * are noted only from *feature level* 6 on, the version of the formats that all nodes of this broker support.
  */
 const rangesMax = 1024;
 /**
- * The ranges that are kept on either side of a route's highest number. This count exceeds the number of messages that a
- * link has in flight by default.
+ * A *route* is the way by which a message has come: the link that has brought it, and the brokers on its path. This
+ * many ranges are kept on either side of the highest number that a route has brought. That is more than the messages
+ * that a link has in flight by default.
  */
 const nearRanges = 4096;
-/** With more routes than this, the one whose highest number is the lowest is forgotten. */
+/** The most routes that are remembered. The route that lags furthest behind is forgotten first. */
 const routesMax = 16;
 
 /**
@@ -23,8 +24,6 @@ const routesMax = 16;
  * duplicate is better than a loss.
  *
  * For example, the numbers 1, 2, 3 and 6 are the ranges 1-3 and 6-6. Number 2 is then a duplicate, and 4 is new.
- *
- * A *route* is here the way by which a message has come: the link that has brought it, and the brokers on its path.
  *
  * Some gaps never close. For instance, an origin of version 0.4.0 counts for all virtual hosts together, so each host
  * lacks the numbers of the others. The number of ranges is therefore limited. A number arrives twice only if its
@@ -53,8 +52,8 @@ export class ReceivedNumbers {
     this.#routes.set(route, Math.max(number, this.#routes.get(route) ?? 0));
     if (this.#routes.size <= routesMax) return;
     // The order of the map differs between replicas, so sorting makes all of them forget the same route.
-    const [oldest] = [...this.#routes].sort((one, other) => one[1] - other[1] || (one[0] < other[0] ? -1 : 1));
-    this.#routes.delete(oldest![0]);
+    const [furthestBehind] = [...this.#routes].sort((one, other) => one[1] - other[1] || (one[0] < other[0] ? -1 : 1));
+    this.#routes.delete(furthestBehind![0]);
   }
 
   /** Adds a number. True: it is new. */
@@ -86,12 +85,12 @@ export class ReceivedNumbers {
 
   /** Once there are too many ranges, keeps only those within `nearRanges` of a route's highest number. */
   #forgetDistant(): void {
-    // This is the most that the filter below keeps: `nearRanges` on both sides of each of its `ends`.
+    // The filter below keeps up to `nearRanges` on both sides of each center: one center for each route, and index 0.
     if (this.#ranges.length <= 2 * nearRanges * (this.#routes.size + 1)) return;
     // The lowest ranges are kept too, because a route that breaks before it has brought its first number is not in
     // `#routes`.
-    const ends = [0, ...Array.from(this.#routes.values(), (number) => this.#indexAbove(number))];
-    this.#ranges = this.#ranges.filter((_, i) => ends.some((end) => end - nearRanges <= i && i < end + nearRanges));
+    const centers = [0, ...Array.from(this.#routes.values(), (number) => this.#indexAbove(number))];
+    this.#ranges = this.#ranges.filter((_, i) => centers.some((at) => at - nearRanges <= i && i < at + nearRanges));
   }
 
   /** Returns the index of the first range that begins above the number. */

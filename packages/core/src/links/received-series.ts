@@ -4,9 +4,12 @@ import { compareSeries } from './series-id.ts';
 import type { SeriesId } from './series-id.ts';
 
 /**
- * Why a receiver refuses a message. `gone`: the destination was deleted for good, and the message with it. `message`:
- * this one message is unacceptable, for example because it is too large. `destination`: the destination accepts no
- * messages at present, for example because it is full. The sender tries again later.
+ * Why a receiver refuses a message:
+ *
+ * - `gone`: the destination was deleted for good, and the message with it.
+ * - `message`: this one message is unacceptable, for example because it is too large.
+ * - `destination`: the destination accepts no messages at present, for example because it is full. The sender tries
+ *   again later.
  */
 export type TransferRefusal = 'gone' | 'message' | 'destination';
 
@@ -73,9 +76,9 @@ export class ReceivedSeries {
   }
 
   /**
-   * Applies the log entry of one message. True: the entry stores the message or, with a `refusal`, rejects it. False:
-   * the entry has no effect. `settled`: the sender has processed the answers up to this number, so the refusals up to
-   * it are forgotten.
+   * Applies the log entry of one message. Returns true if the entry takes effect, whether it stores the message or
+   * records its `refusal`. `settled`: the sender has processed the answers up to this number, so the refusals up to it
+   * are forgotten.
    */
   take(id: SeriesId, number: number, settled: number, refusal: TransferRefusal | null): boolean {
     if (!this.takes(id, number)) return false;

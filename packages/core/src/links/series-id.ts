@@ -1,7 +1,6 @@
 /**
- * Identifies a series of consecutive numbers for the messages that a broker sends to another one by one link. An id is
- * never reused. Of two series of the same broker and link, the later one has the greater `incarnation`, or the same one
- * and a greater `opened`.
+ * Identifies a *series*: the consecutive numbers that a broker gives to the messages that it sends over one link. An id
+ * is never reused. The series of one broker and link are ordered by `incarnation`, and then by `opened`.
  */
 export interface SeriesId {
   /** The sender. */
@@ -17,7 +16,10 @@ export interface SeriesId {
 export interface LinkedBroker {
   readonly broker: string;
   readonly incarnation: number;
-  /** Only for the receiver of a series: `hostMarkOf` the link's virtual host. Absent: the default host, or unknown. */
+  /**
+   * The link's virtual host, as the suffix that names have there, such as `@shop`. It is set only where this object
+   * describes the receiver of a series. Absent: the host is the default one, or unknown.
+   */
   readonly hostMark?: string;
 }
 
@@ -30,15 +32,16 @@ export function isOtherProduct(broker: string): boolean {
 }
 
 /**
- * For `nextIncarnation`, when the clock is behind the last incarnation. Two restores of one backup then get the same
- * incarnation only if their times differ by a multiple of this number.
+ * Two calls of `nextIncarnation` with a clock that is behind collide only if their times differ by a multiple of this.
  */
 const incarnationSpreadMs = 1_000_000;
 
 /**
- * Returns an incarnation after `last`: the time, unless the clock is behind `last`. Even then the result depends on the
- * time, because a backup can be restored twice. With equal incarnations, other brokers would mistake the messages after
- * the second restore for those after the first.
+ * Returns an incarnation above `last`. It is normally the present time.
+ *
+ * If the clock is behind `last`, then `last + 1` would not do: two restores of one backup would get the same
+ * incarnation, and other brokers would mistake the messages after the second restore for those after the first. So a
+ * part of the time is added.
  */
 export function nextIncarnation(last: number, nowMs: number): number {
   const now = Math.floor(nowMs);

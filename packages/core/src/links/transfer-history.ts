@@ -3,11 +3,14 @@ import type { LogPosition } from '@lockstep/kernel';
 import { compareSeries } from './series-id.ts';
 import type { SeriesId } from './series-id.ts';
 
-/** A message that was sent over a link. */
+/** A message that this broker has sent or received over a link. */
 export interface Transfer {
   /** A link gives its messages consecutive numbers, which form a *series*. `number` is the message's number in it. */
   readonly series: SeriesId;
-  /** The broker at the other end. */
+  /**
+   * The broker at the other end: the receiver of a sent message, or the sender of a received one. In contrast,
+   * `series.broker` is always the sender.
+   */
   readonly broker: string;
   readonly number: number;
   /** The message's id at this broker, which is the position of its entry in the log. */
@@ -16,9 +19,10 @@ export interface Transfer {
 
 /** Each entry takes 24 bytes. */
 const entriesMax = 100_000;
-/** Entries of the same series share one `TransferPath`, for up to this many series at a time. */
-const sharedMax = 16;
+/** The most `TransferPath` objects that are remembered for reuse by later entries. */
+const recentPathsMax = 16;
 
+/** The fields that all transfers of one series have in common. */
 type TransferPath = Pick<Transfer, 'series' | 'broker'>;
 
 /**
@@ -39,9 +43,9 @@ class TransferRing {
 }
 
 /**
- * The last messages sent over links in one direction, for operators who search for one. Each replica records them while
- * it applies the log. They are neither in the replicated state nor in snapshots, so a process knows only what it has
- * applied since it loaded its last snapshot.
+ * The latest transfers, for operators who search for a message. A broker has one history for sent messages, and one for
+ * received messages. Each replica records them while it applies the log. They are neither in the replicated state nor
+ * in snapshots, so a process knows only the transfers that it has applied since it loaded its last snapshot.
  */
 export class TransferHistory {
   readonly #entriesMax: number;
@@ -98,7 +102,7 @@ export class TransferHistory {
   #share(path: TransferPath): TransferPath {
     const known = this.#recentPaths.find(({ series, broker }) => broker === path.broker && isSame(series, path.series));
     if (known !== undefined) return known;
-    this.#recentPaths = [path, ...this.#recentPaths.slice(0, sharedMax - 1)];
+    this.#recentPaths = [path, ...this.#recentPaths.slice(0, recentPathsMax - 1)];
     return path;
   }
 
