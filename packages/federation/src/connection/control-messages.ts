@@ -12,21 +12,20 @@
  *
  * The messages are:
  *
- * - `hello`: the first message of each side. It says whether that side `sends` and `takes` messages. `networkTtl` is
- *   the most hops from which it accepts demand. The connecting side adds the `filter` and limits for messages that come
- *   to it.
- * - `demand`: which destinations the consumers of the receiver, and of the brokers behind it, want.
- * - `grant` and `closeCredit`: the receiver raises or forgets the *credit*, the number of queue messages that it
- *   allows. It is counted for a queue or pattern, the *credit key*.
+ * - `hello`: the first message of each side. It says whether that side `sends` and `takes` messages. The connecting
+ *   side adds the `filter` and limits for messages that come to it.
+ * - `demand`: the destinations that consumers want, at the broker that writes the message and at those behind it.
+ *
+ * In the other messages, *sender* and *receiver* refer to the transferred messages:
+ *
+ * - `grant`: the receiver raises the *credit*, the number of messages that it allows for a queue or pattern.
+ * - `closeCredit`: the receiver forgets the credit of some queues or patterns.
  * - `begin` and `end`: the sender continues or gives up a *series*, the consecutive numbers of its messages. The
  *   replies are `progress` and `ended`.
- * - `taken`: the receiver has stored all numbers `upTo` one, except the `refused` ones.
+ * - `taken`: the receiver has stored the messages with numbers up to `upTo`, except the `refused` ones.
  * - `gap`: a broker may have missed messages of these topics. Only a side whose hello has `takesGaps` gets it.
- * - `time`: the sender's time. Only a side whose hello has `takesTimes` gets it.
+ * - `time`: the time of the side that writes it. Only a side whose hello has `takesTimes` gets it.
  * - `locate` and `located`: the sender asks which id the message with some number has at the receiver.
- *
- * A broker's *incarnation* is a number that rises when it loses data. `laterIncarnation` tells the receiver that the
- * sender knows a higher one than its hello states.
  */
 import { gapTopicsMax } from '@lockstep/core';
 import type {
@@ -92,8 +91,8 @@ function readArray<T>(value: unknown, read: (item: unknown) => T): readonly T[] 
 
 /**
  * An *announcement* tells a neighbour which destinations brokers want. Each *route* in it has a destination, the demand
- * (`want`), its age (`since`) and the `path` of brokers to the consumer. This function groups the routes by path: a
- * broker that wants a thousand destinations sends the path to it once.
+ * (`want`), when the demand began (`since`), and the `path` of brokers to the consumer. This function groups the routes
+ * by path, so that a thousand destinations of one broker need the path only once.
  */
 function groupRoutes({ isComplete, isLastPart, brokers }: DemandAnnouncement): unknown {
   const groupByPath = ({ broker, set, unset }: BrokerAnnouncement): unknown => {
@@ -125,11 +124,14 @@ function readExit(value: unknown): LinkExit {
 /**
  * Reads a broker's demand for one destination; null: the demand has ended.
  *
- * - `credit`: how many messages its consumers take; null: any number. Unlike a `grant`, it allows nothing.
- * - `durable`: the demand continues while no client is connected. `selectors` null: all messages are wanted.
- * - `except`: the queues that a pattern leaves out. `collects`: the queue gets its own copies of topics' messages.
+ * - `credit`: how many messages the broker's consumers could take; null: any number. This is only information: the
+ *   permission to send comes with a `grant`.
+ * - `durable`: the demand continues while no client is connected.
+ * - `selectors`: null if all messages are wanted.
+ * - `except`: the queues that a pattern leaves out.
+ * - `collects`: the queue gets its own copies of topics' messages.
  * - `filters`, `links` and `founded` describe the broker itself: the filters on the way to it, its own links, and its
- *   first incarnation.
+ *   first *incarnation*. The incarnation is a number that rises when a broker loses data.
  */
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
@@ -165,8 +167,8 @@ function readFormerClaims(value: unknown): FormerClaims {
 }
 
 /**
- * Reads one group that `groupRoutes` has written. A path has at least the broker with the demand. `since` is a *stamp*
- * of three numbers, and the later of two stamps wins.
+ * Reads one group that `groupRoutes` has written. A path has at least the broker with the demand. The three numbers of
+ * `since` are compared from left to right, to find the later of two announcements.
  */
 function readRoutes(value: unknown): readonly DemandRoute[] {
   const { path: pathValue, wants } = readObject(value);
@@ -253,7 +255,7 @@ function readLimit(value: unknown): readonly [creditKey: string, limit: number] 
   return [readString(creditKey), limit === null ? Infinity : readNatural(limit)];
 }
 
-/** Longer than any destination. The names in a notice of a gap enter the receiver's log. */
+/** Limits the names in a `gap`, because they enter this broker's log. No real destination is this long. */
 const nameLengthMax = 2048;
 
 function readGap({ broker, topics: topicsValue, firstMs, lastMs, hops }: Fields): ControlMessage {
@@ -269,9 +271,8 @@ export function writeControl(message: ControlMessage): string {
 }
 
 /**
- * The abilities that every hello states. Brokers from 0.9.0 on read them, and the hello of an older broker lacks
- * at least one. A *hello* is the first message of each side. One that lacks an ability is read as `isTooOld`, so a
- * further entry here would lock out all released brokers.
+ * The abilities that this broker states in every hello, as all brokers do from 0.9.0 on. A hello that lacks any of them
+ * is read as `isTooOld`. Do not add an entry: released brokers do not state it, and would all be locked out.
  */
 const abilities = {
   locates: true,
@@ -314,6 +315,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(Object.keys(abilities).every((name) => fields[name] === true) ? {} : { isTooOld: true }),
         ...(fields['takesGaps'] === true ? { takesGaps: true } : {}),
         ...(fields['takesTimes'] === true ? { takesTimes: true } : {}),
+        // The most hops from which the side that writes the hello accepts demand.
         ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
@@ -328,6 +330,7 @@ function readMessage(fields: Fields): ControlMessage | null {
       return { type: 'closeCredit', creditKeys: readArray(fields['accounts'], readString) };
     case 'begin':
     case 'end': {
+      // `laterIncarnation`: the sender knows a higher incarnation of the receiver than the receiver's hello has stated.
       const { series, laterIncarnation } = fields;
       const later = laterIncarnation === undefined ? {} : { laterIncarnation: readNatural(laterIncarnation) };
       return { type, series: readSeries(series), ...later };

@@ -30,16 +30,14 @@ export interface LinkHeartBeats {
   stop(): void;
 }
 
-/**
- * Frames that are handled at a time, so that thousands of transfers do not block the event loop. They share one write.
- */
+/** The most frames that one `pull` handles, so that thousands of frames do not block the event loop. */
 const framesPerTurnMax = 400;
-/** Towards `framesPerTurnMax`, a control frame counts as one more frame for every this many bytes of its body. */
-const controlBytesPerFrame = 128;
 /**
- * A control frame with a larger body is *large*. It usually has the routes or the credit of a hundred destinations or
- * more.
+ * A *control frame* has JSON for the link itself, which takes time to parse. So it counts as one more frame for every
+ * this many bytes of its body: with 1,280 bytes, it counts as 11 frames.
  */
+const controlBytesPerFrame = 128;
+/** A control frame with a larger body is *large*. It usually describes a hundred destinations or more. */
 const smallControlBytesMax = 8192;
 
 export interface LinkConnectionEvents {
@@ -53,7 +51,7 @@ export interface LinkConnectionEvents {
    * If present, the connection comes through a *slave*, a node of this broker that passes it on to the master. The
    * slave's first frame names the link's virtual host, and this function gets that name.
    */
-  readonly relayed?: ((host: string) => void) | undefined;
+  readonly onRelayedHost?: ((host: string) => void) | undefined;
   /**
    * The last call, made once, and not after the owner's `close`. `refusedThere`: the number of this broker's transfer
    * that the remote broker could not read; null: it has named none.
@@ -62,16 +60,13 @@ export interface LinkConnectionEvents {
 }
 
 /**
- * One connection of a link after CONNECTED: writes and reads link messages as frames. Nothing that the remote broker
- * sends makes it throw.
+ * One connection of a link after CONNECTED: writes and reads link messages as frames. A frame is a control frame, or a
+ * *transfer*, which carries a client's message. Nothing that the remote broker sends makes this class throw.
  *
  * It reads in portions, so that a busy link does not block the event loop. For example, a chunk has 1,000 transfers.
  * `pull` reports 400 of them, pauses the connection, and calls `more`. The owner calls `pull` again after other work.
  *
  * Invariant: messages are reported in the order of their frames, and none after the connection is over.
- *
- * A *transfer* is a frame with a client's message and its number on the link. A *control frame* has JSON for the link
- * itself.
  */
 export class LinkConnection {
   readonly #connection: Connection;
@@ -83,7 +78,7 @@ export class LinkConnection {
   readonly #writer: FrameWriter;
   #beats: LinkHeartBeats | null = null;
   #isOver = false;
-  /** The first frame of a relayed connection has arrived: see `LinkConnectionEvents.relayed`. */
+  /** The first frame of a relayed connection has arrived: see `LinkConnectionEvents.onRelayedHost`. */
   #hasHost = false;
   /** Frames wait for the owner's `pull`. Meanwhile the connection is paused, and its silence does not count. */
   #isWaiting = false;
@@ -133,7 +128,6 @@ export class LinkConnection {
     if (!this.#isOver) writeLinkMessage(this.#writer, this.#command, message);
   }
 
-  /** Sends a heart-beat. */
   sendHeartBeat(): void {
     if (this.#isOver) return;
     this.#writer.heartBeat();
@@ -193,15 +187,15 @@ export class LinkConnection {
     }
     this.#isWaiting = false;
     try {
-      for (let taken = 0; !this.#isOver; taken++) {
-        if (taken >= framesPerTurnMax) return this.#wait(null);
+      for (let frameCount = 0; !this.#isOver; frameCount++) {
+        if (frameCount >= framesPerTurnMax) return this.#wait(null);
         const hasWaited = this.#largeFrame !== null;
         const frame = this.#largeFrame ?? this.#parser.next();
         this.#largeFrame = null;
         if (frame === null) return;
         const isControl = isControlFrame(frame);
         if (isControl && frame.bodyLength > smallControlBytesMax && !hasWaited) return this.#wait(frame);
-        if (isControl) taken += Math.floor(frame.bodyLength / controlBytesPerFrame);
+        if (isControl) frameCount += Math.floor(frame.bodyLength / controlBytesPerFrame);
         this.#handleFrame(frame, isControl);
       }
     } catch (error) {
@@ -223,9 +217,9 @@ export class LinkConnection {
    * message of the link. Any other frame ends the connection.
    */
   #handleFrame(frame: Frame, isControl: boolean): void {
-    if (this.#events.relayed !== undefined && !this.#hasHost) {
+    if (this.#events.onRelayedHost !== undefined && !this.#hasHost) {
       this.#hasHost = true;
-      return this.#events.relayed(decodeText(frame.body));
+      return this.#events.onRelayedHost(decodeText(frame.body));
     }
     if (frame.command === 'ERROR') return this.#handleError(frame);
     // Parsing a very large announcement could exhaust the heap.
@@ -244,7 +238,10 @@ export class LinkConnection {
     this.#abort(reason, Number.isSafeInteger(refusedThere) ? refusedThere : null);
   }
 
-  /** The frames that still wait are dropped with the connection, but an ERROR among them gives the better reason. */
+  /**
+   * The connection has ended, and frames that wait for `pull` are dropped. If an ERROR is among them, its text is
+   * reported in place of `reason`, because it says why the remote broker has closed the connection.
+   */
   #handleEnd(reason: string): void {
     const error = this.#isWaiting && !this.#isOver ? this.#findError() : null;
     if (error === null) this.#abort(reason, null);

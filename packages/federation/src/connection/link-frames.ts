@@ -1,38 +1,35 @@
 /*
  * Writes and reads the messages of a link as STOMP frames. A frame for /link has JSON for the link itself. Any other
- * frame carries a client's message, with the link's own headers before those of the client. An example, with the
- * main ones:
+ * frame is a *transfer*: it *carries* a client's message, with the link's own headers before the client's. For example:
  *
  *   SEND
  *   destination:/queue/jobs
- *   lockstep-series:1700 42 paris hub   the series of numbers: incarnation, log position, sender and link
+ *   lockstep-series:1700 42 paris hub   the id of the *series*, the consecutive numbers of this link's messages
  *   lockstep-number:7                   the message's number, by which the receiver confirms it
  *   lockstep-settled:5                  the sender needs no more answers up to this number
- *   lockstep-account:/queue/jobs        the queue or pattern whose credit the message uses
+ *   lockstep-account:/queue/jobs        the queue or pattern for which the receiver has allowed this message
  *   lockstep-path:nice,paris            the brokers that the message has passed
  *
- * Such a frame is a `handOver`. Without a series it is a `pass`, which is neither stored nor confirmed.
+ * Such a transfer is a `handOver`. Without a series it is a `pass`, which is neither stored nor confirmed.
  *
  * The other headers of the link:
  *
  * - `lockstep-retry`: after a refusal, the receiver also refuses the later messages of that destination, to keep their
- *   order. This header marks the oldest refused one, from which on the receiver accepts them again.
- * - `lockstep-to` and `lockstep-origin`: the brokers that must get a topic's message, each with a number by which it
- *   recognizes a repetition, and the broker that has assigned these numbers.
- * - `lockstep-envelope`: a byte that says, among other things, by which version of STOMP the client's headers are
+ *   order. The sender sets this header when it sends the oldest refused message again, which ends these refusals.
+ * - `lockstep-to`: the brokers that must get a topic's message, each with a number by which it recognizes a repetition.
+ * - `lockstep-origin`: the broker that has assigned the numbers in `lockstep-to`.
+ * - `lockstep-envelope`: a byte with, among other things, the version of STOMP by which the client's headers are
  *   escaped.
- * - `lockstep-attributes`: what the first broker has parsed from these headers, such as the expiry time, in
- *   hexadecimal.
- * - `lockstep-time-left`: the milliseconds until that expiry, if a broker has dated it, and not the client.
+ * - `lockstep-attributes`: the values that the first broker has parsed from the client's headers, such as the expiry
+ *   time, in hexadecimal.
+ * - `lockstep-time-left`: the milliseconds until the expiry, if a broker has computed the expiry from its own clock.
  * - `lockstep-home`: the broker and queue from which a dead letter comes, if only that broker has such a queue.
  * - `lockstep-home-topic`: the topic to which that dead letter was sent, if any.
  * - `lockstep-timestamp`: when the first broker accepted the message, in milliseconds since the epoch.
- * - `lockstep-deliveries` and `lockstep-redelivered`: how many deliveries earlier brokers have counted, and whether a
- *   consumer may have had the message even without one.
+ * - `lockstep-deliveries`: how many deliveries earlier brokers have counted.
+ * - `lockstep-redelivered`: a consumer may have had the message, even if no delivery was counted.
  *
- * A *transfer* is a frame with a client's message, the *carried* one. Its `headerBlock` has the client's header lines
- * as bytes. *Credit* is the number of queue messages that the receiver allows. The *incarnation* rises when the sender
- * loses data. A new header of the link must begin with `lockstep-`, or the reader takes it for one of the client's.
+ * A new header of the link must begin with `lockstep-`, or the reader takes it for one of the client's.
  */
 import { datedExpiryBit, decodeAttributes, encodeAttributes } from '@lockstep/core';
 import type { DeadLetter, DeadLetterHome, ForwardedMessage, ForwardingTarget, SeriesId } from '@lockstep/core';
@@ -75,7 +72,7 @@ const names = {
 const invalid = Symbol('invalid');
 
 /** A header that mostly has the same value as in the previous transfer. Only a new value is decoded and parsed. */
-class SteadyHeader<Value> {
+class CachedHeader<Value> {
   readonly #name: string;
   readonly #parse: (text: string) => Value;
   #last: { readonly text: string; readonly value: Value } | null = null;
@@ -99,12 +96,12 @@ class SteadyHeader<Value> {
  * All connections share these. That is safe, because `read` compares the text each time, and nobody changes a parsed
  * value.
  */
-const steady = {
-  destination: new SteadyHeader('destination', String),
-  creditKey: new SteadyHeader('lockstep-account', String),
-  origin: new SteadyHeader('lockstep-origin', String),
-  series: new SteadyHeader('lockstep-series', parseSeries),
-  path: new SteadyHeader('lockstep-path', (text): readonly string[] => text.split(',')),
+const cached = {
+  destination: new CachedHeader('destination', String),
+  creditKey: new CachedHeader('lockstep-account', String),
+  origin: new CachedHeader('lockstep-origin', String),
+  series: new CachedHeader('lockstep-series', parseSeries),
+  path: new CachedHeader('lockstep-path', (text): readonly string[] => text.split(',')),
 };
 
 const lineFeed = 0x0a;
@@ -168,7 +165,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
 
 /** Whether the frame's body is JSON for the link itself. */
 export function isControlFrame(frame: Frame): boolean {
-  return steady.destination.read(frame) === controlDestination;
+  return cached.destination.read(frame) === controlDestination;
 }
 
 /**
@@ -181,8 +178,8 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   }
   const message = readCarried(frame);
   if (message === null) return null;
-  const creditKey = steady.creditKey.read(frame) ?? null;
-  const series = steady.series.read(frame);
+  const creditKey = cached.creditKey.read(frame) ?? null;
+  const series = cached.series.read(frame);
   if (series === undefined) return { type: 'pass', creditKey, message };
   const number = frame.naturalNumber('lockstep-number');
   const settled = frame.naturalNumber('lockstep-settled');
@@ -204,7 +201,7 @@ export function readTransferNumber(frame: Frame): number | null {
  * header.
  */
 function readCarried(frame: Frame): ForwardedMessage | null {
-  const destination = steady.destination.read(frame);
+  const destination = cached.destination.read(frame);
   const timestampMs = frame.naturalNumber('lockstep-timestamp');
   const envelope = frame.naturalNumber('lockstep-envelope');
   const to = readAddressees(frame.header('lockstep-to'));
@@ -212,8 +209,8 @@ function readCarried(frame: Frame): ForwardedMessage | null {
   const attributes = hex === undefined ? null : readAttributes(hex);
   if (destination === undefined || timestampMs === null || envelope === null || envelope > 0xff) return null;
   if (to === invalid || attributes === invalid) return null;
-  const path = steady.path.read(frame) ?? [];
-  const origin = steady.origin.read(frame) ?? '';
+  const path = cached.path.read(frame) ?? [];
+  const origin = cached.origin.read(frame) ?? '';
   const { headerBlock, deadLetter } = readClientHeaders(frame);
   const deliveries = frame.naturalNumber('lockstep-deliveries') ?? 0;
   const message = {
@@ -252,6 +249,7 @@ function readClientHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter:
   const block = stripHeaders(frame, linkHeaders);
   const reason = frame.header('dead-letter-reason');
   if (reason === undefined) return { headerBlock: block, deadLetter: null };
+  // The offset after the second line.
   const end = block.indexOf(lineFeed, block.indexOf(lineFeed) + 1) + 1;
   if (!deadLetterLines.test(decodeTextStrictly(block.subarray(0, end)) ?? ''))
     return { headerBlock: block, deadLetter: null };

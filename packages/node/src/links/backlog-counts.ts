@@ -6,16 +6,22 @@ import type { Steps } from '@lockstep/kernel';
 
 import type { NodeLinks } from './node-links.ts';
 
-/** `messages` and `bytes` count topic messages. For the counts of queues, see `RemoteBacklogView`. */
+/**
+ * All that waits for one broker. `messages` and `bytes` count topic messages. `queueMessages` counts the messages of
+ * queues that are known to wait for the broker, and `unclaimedMessages` those that may wait for it.
+ */
 type Backlog = { -readonly [Key in keyof RemoteBacklog]: RemoteBacklog[Key] } & Partial<Record<QueueCount, number>>;
 type QueueCount = 'queueMessages' | 'unclaimedMessages';
 
 type Links = Pick<NodeLinks, 'awayBacklogs' | 'details' | 'lostDemand' | 'remoteDemand' | 'hostOf' | 'hasConnected'>;
 
-/** The cost of the search for a queue's consumers, in the units of `Steps`. */
+/** The search for a queue's consumers takes about as long as skipping this many empty queues. */
 const queueCost = 20;
 
-/** Returns the messages that are bound to the links that are down, by queue and link. */
+/**
+ * Counts, by queue and link, the messages that are *bound* to a link that is down: they have left their queue, and lack
+ * the other broker's answer.
+ */
 function findBound(
   { replica }: Pick<Broker, 'replica'>,
   downLinks: ReadonlySet<string>,
@@ -31,14 +37,14 @@ function findDownLinks({ details }: Links): ReadonlySet<string> {
 }
 
 /**
- * On the master, counts the topic messages for each broker that can't be reached, with those that are bound to links.
- * The result's keys are the brokers' forward queues.
+ * On the master, counts the topic messages for each broker that can't be reached, including the bound ones. The keys of
+ * the result are the names of the *forward queues*, in which topic messages wait for one broker each.
  */
 export function countTopicBacklogs(local: Pick<Broker, 'replica'>, links: Links): Map<string, Backlog> {
   const backlogs = new Map<string, Backlog>();
   for (const one of links.awayBacklogs)
     backlogs.set(forwardQueueIn(one.localHost ?? defaultHost, one.broker), { ...one });
-  // A bound topic message counts in its forward queue.
+  // The `queue` of a bound topic message is its forward queue. Messages of other queues match no key.
   for (const { queue, messages, bytes } of findBound(local, findDownLinks(links))) {
     const backlog = backlogs.get(queue);
     if (backlog === undefined) continue;
@@ -52,8 +58,8 @@ export function countTopicBacklogs(local: Pick<Broker, 'replica'>, links: Links)
  * On the master, counts all that waits for each broker that can't be reached. It yields the cost of each step, so that
  * the caller can spread the work over turns. Messages wait in three places:
  *
- * 1. Topic messages are in the broker's *forward queues* (`awayBacklogs`).
- * 2. Messages of topics and queues are *bound* to a link that is down: they have left their queue, and lack an answer.
+ * 1. Topic messages are in the broker's forward queues (`awayBacklogs`).
+ * 2. Messages of topics and queues are bound to a link that is down.
  * 3. Messages are in a queue whose only consumers were at that broker. If several brokers had consumers, the
  *    messages count for the nearest one.
  *
@@ -76,8 +82,8 @@ export function* countBacklogs(
   };
   for (const { queue, broker, messages } of findBound(local, downLinks))
     if (!isForwardQueue(queue)) addQueueMessages(queue, broker, messages, 'queueMessages');
-  // A former consumer counts if its link is down or its broker has a backlog. A *replaced* broker is the exception: it
-  // has a backlog although it is connected, as a new cluster without its former data.
+  // A broker is away if its link is down, or if it has a backlog. The exception is a backlog with `isReplaced`: that
+  // broker is connected, as a new cluster without its former data.
   const isAway = (queue: string, link: string, broker: string): boolean => {
     const backlog = backlogs.get(forwardQueueIn(hostOf(queue), broker));
     return downLinks.has(link) || (backlog !== undefined && backlog.isReplaced !== true);

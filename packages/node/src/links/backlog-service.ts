@@ -18,21 +18,20 @@ const noLeader = {
   reason: 'no master has answered: check the broker with `lockstep status`',
 } as const;
 
-/** The answer while the log lacks the entry that the master writes when its links first open (`hasForwardQueues`). */
+/** The answer while `hasForwardQueues` is false, which it is until a master has opened its links for the first time. */
 const notStarted: DiscardOutcome = { done: false, why: 'refused', reason: noForwardQueues };
 
 /**
- * Shows and deletes *backlogs*: the messages that this broker keeps for other brokers that can't be reached. Operators
- * may ask any node. Each public command sends a request to the master, where a private method answers it.
+ * Shows and deletes *backlogs*: the messages that this broker keeps for other brokers that can't be reached. A topic's
+ * messages wait in the other broker's *forward queue*. A queue's messages wait in that queue, or for the answer of a
+ * link that is down.
  *
  * A broker that has returned without its data is *replaced*. Its backlog stays until an operator *hands it over* to the
  * new cluster, or discards it.
  *
- * `broker` is always the other broker's id, and `host` the virtual host in which that id counts.
- *
- * `requests.X.ask` sends a request to the master, and has no `reply` if none answers. `requests.X.serve` sets the
- * function that answers there. A topic's messages for another broker wait in its *forward queue*. A queue's messages
- * wait in that queue, or for the answer of a link that is down.
+ * Operators may ask any node. Each public command sends a request to the master (`ask`), and gets no `reply` if none
+ * answers. On the master, a private method answers the request (`serve`). The parameter `broker` is always the other
+ * broker's id, and `host` is the virtual host of the link to that broker.
  */
 export class BacklogService {
   readonly #node: LinkedNode;
@@ -126,7 +125,7 @@ export class BacklogService {
     return { done: false, why: 'refused', reason };
   }
 
-  /** The messages that the limit of a forward queue has destroyed are missing from a hand-over. */
+  /** A full forward queue destroys messages, and a hand-over lacks them. The warning tells the operator how many. */
   #warnOfDisplaced(queue: string): { readonly warning?: string } {
     const displaced = this.#node.broker.status.accountOf(queue)?.left.displaced ?? 0;
     if (displaced === 0) return {};
@@ -168,7 +167,7 @@ export class BacklogService {
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
 
-  /** The virtual hosts in which a broker of that id has such a backlog. */
+  /** The virtual hosts in which a broker with this id has a backlog that `isWanted` accepts. */
   #hostsOf(broker: string, isWanted: (backlog: RemoteBacklog) => boolean): readonly string[] {
     const backlogs = this.local.filter((one) => one.broker === broker && isWanted(one));
     return backlogs.map(({ localHost = defaultHost }) => localHost);
@@ -177,16 +176,20 @@ export class BacklogService {
 
 type Target = Exclude<BacklogTarget, string>;
 
+/** Nodes of version 0.11.0 send only the broker's id, which means the default host. */
 function fromTarget(target: BacklogTarget): Target {
   return typeof target === 'string' ? { broker: target, host: defaultHost } : target;
 }
 
-/** Like `describeBroker`, for an operator's input of any length. */
+/** Like `describeBroker`, but shortens the names, because an operator's input can have any length. */
 function describeGiven(broker: string, host: string): string {
   return describeBroker({ broker: broker.slice(0, 200), localHost: host.slice(0, 255) });
 }
 
-/** `hosts`: the virtual hosts in which the command would have found its broker; null: there are none. */
+/**
+ * Suggests `--host` for each of the virtual hosts in which the command would have found its broker; null if there are
+ * none.
+ */
 function adviseHosts(hosts: readonly string[]): string | null {
   if (hosts.length === 0) return null;
   const options = hosts.map((host) => hostOption(host) || ` --host ${defaultHost}`);

@@ -12,7 +12,7 @@ type Rename = (name: string) => string;
 
 export const otherHost =
   'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
-const withoutKind = 'the destination of a message has no prefix such as /queue/: check the broker that has sent it';
+const missingPrefix = 'the destination of a message has no prefix such as /queue/: check the broker that has sent it';
 const foreignName = 'the link was about to announce a destination of another virtual host: report this as a bug';
 
 export interface HostTransportPorts {
@@ -20,18 +20,18 @@ export interface HostTransportPorts {
 }
 
 /**
- * Confines a link's connection to the link's virtual host. Destinations on the wire have no mark of a host. This class
- * adds the mark to each destination that arrives, and to the other broker's series, and removes it from all that it
- * sends. The other broker can therefore reach no other host, and need not know of hosts.
+ * Confines a link's connection to the link's *virtual host*, a separate set of destinations within a broker. Inside
+ * this broker, a name has the *mark* of its host, such as the `@shop` in /queue@shop/jobs. Names of the default host
+ * have none. `inHost` adds the mark, `plainName` removes it, and `hostOf` reads it.
  *
- * For example, on a link of the host `shop`, /queue/jobs arrives as /queue@shop/jobs, and leaves as /queue/jobs again.
- * A *series* names the numbers of a sender's messages. It gets the host too, because senders in two hosts may state the
- * same one.
+ * Names on the wire have no mark. This class adds the mark to each name that arrives, and removes it from each name
+ * that leaves. The other broker can therefore reach no other host, and need not know of hosts. For example, on a link
+ * of the host `shop`, /queue/jobs arrives as /queue@shop/jobs, and leaves as /queue/jobs again.
+ *
+ * The id of the other broker's *series*, the numbering of its messages, gets the host too, because senders in two hosts
+ * may state the same id.
  *
  * Invariant: no name of another host passes in either direction. Such a name ends the connection.
- *
- * A *virtual host* is a separate set of destinations within a broker. The *mark* is the `@shop` in a name. Names of the
- * default host have none. `inHost` adds the mark, `plainName` removes it, and `hostOf` reads it.
  */
 export class HostTransport implements LinkTransport {
   /**
@@ -58,8 +58,8 @@ export class HostTransport implements LinkTransport {
     this.#ports = ports;
     this.#events = events;
     this.#inner = open({
-      message: (_end, message) => this.#receive(renameAll(message, this.#toCanonical)),
-      lost: (_end, reason, refused) => {
+      message: (_source, message) => this.#receive(renameAll(message, this.#toCanonical)),
+      lost: (_source, reason, refused) => {
         this.#isClosed = true;
         events.lost(this, reason, refused);
       },
@@ -67,8 +67,8 @@ export class HostTransport implements LinkTransport {
   }
 
   /**
-   * Adds the mark of the host. A *presence* is the announcement that a broker can be reached. It has a special name in
-   * each host in place of a destination.
+   * Adds the mark of the host. A *presence*, the announcement that a broker can be reached, uses a reserved name in
+   * place of a destination. Each host has its own such name.
    */
   readonly #toCanonical: Rename = (name) => (isPresence(name) ? presenceIn(this.host) : inHost(this.host, name));
 
@@ -92,8 +92,8 @@ export class HostTransport implements LinkTransport {
       const plain = renameAll(withStatedSeries(message), this.#toPlain);
       return this.#isBroken ? undefined : this.#inner.send(plain);
     }
-    // The link's filter keeps other hosts out, but a message may have been *bound*, which means given its number on the
-    // link, before the link changed its host.
+    // The link's filter keeps other hosts out. But the link may have numbered this message before the configuration
+    // gave the link another host.
     if (hostOf(message.message.destination) !== this.host) return this.#break(otherHost);
     this.#inner.send(this.host === defaultHost ? message : renameAll(message, plainName));
   }
@@ -115,7 +115,7 @@ export class HostTransport implements LinkTransport {
     // A name without a prefix such as /queue/ can't have the mark of a host, and would belong to the default host. A
     // destination can be a list of names, so each is checked.
     const names = 'message' in message && this.host !== defaultHost ? splitComposite(message.message.destination) : [];
-    if (names.some((name) => hostOf(name) !== this.host)) this.#break(withoutKind);
+    if (names.some((name) => hostOf(name) !== this.host)) this.#break(missingPrefix);
     if (!this.#isBroken) this.#events.message(this, withHostedSeries(message, this.host));
   }
 
@@ -157,12 +157,13 @@ function withStatedSeries(message: Message): Message {
 }
 
 /**
- * Renames all destinations in the message. The switch has no default case, so that a new kind of message does not
- * compile until it is listed here.
+ * Renames all destinations in the message. Some of the fields with names are easy to miss:
  *
- * Besides routes and carried messages, these have names: the queues of exclusive consumers (`formerClaims`), the queues
- * and patterns for which credit is counted (`creditKey`), the topics that a refusal holds up (`shared`), and those of a
- * gap.
+ * - `formerClaims`: the queues of exclusive consumers.
+ * - `creditKey`: the queue or pattern for which the receiver allows a number of messages.
+ * - `shared`: the topics that a refusal holds up.
+ *
+ * The switch has no default case, so that a new kind of message does not compile until it is listed here.
  */
 function renameAll(message: Message, rename: Rename): Message {
   switch (message.type) {
@@ -217,7 +218,7 @@ function renameRoute(route: DemandRoute, rename: Rename): DemandRoute {
 
 /**
  * Renames a client's message. Only a dead letter has further names: its original destination, and perhaps its `home`,
- * the queue and topic from which it comes. Returns the same object for another message whose name stays.
+ * the queue and topic from which it comes. Any other message is copied only if its destination changes.
  */
 function renameCarried(message: ForwardedMessage, rename: Rename): ForwardedMessage {
   const { deadLetter, home } = message;

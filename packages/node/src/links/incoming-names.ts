@@ -7,7 +7,7 @@ import { otherHost } from './host-transport.ts';
 export interface IncomingNamesPorts {
   /** Whether the log has numbered messages for the link, even if none waits now. */
   readonly hasSeries: (link: string) => boolean;
-  /** The virtual host of the messages that are bound to the link; null: none are. */
+  /** The virtual host of the messages that wait for an answer over the link; null: none wait. */
   readonly hostOfBound: (link: string) => string | null;
 }
 
@@ -18,8 +18,8 @@ export interface IncomingNamesPorts {
  * For example, Lyon's link `hub` is called `lyon/hub`. If another broker with the id `lyon` then opens `hub` in the
  * host `shop`, that link is called `lyon/hub@shop`.
  *
- * Invariant: a link keeps its name while messages are *bound* to it, which means that they wait for its answer, and a
- * link of another host never gets them.
+ * A message is *bound* to a link while it waits for the other broker's answer. Invariant: a link keeps its name while
+ * messages are bound to it, and a link of another host never gets those messages.
  */
 export class IncomingNames {
   readonly #ports: IncomingNamesPorts;
@@ -51,10 +51,11 @@ export class IncomingNames {
     const { incarnation } = hello;
     const name = this.#choose(hello, host);
     const owner = this.#owners.get(name);
+    const isSameBroker = owner?.incarnation === incarnation && owner.host === host;
     // Another broker with a copied configuration must not take the messages of the one that is connected.
-    if (this.#isConnected(name) && (owner?.incarnation !== incarnation || owner.host !== host))
-      return { refusal: faultTexts.twin };
-    if ((this.#ports.hostOfBound(name) ?? host) !== host) return { refusal: otherHost };
+    if (this.#isConnected(name) && !isSameBroker) return { refusal: faultTexts.twin };
+    const boundHost = this.#ports.hostOfBound(name);
+    if (boundHost !== null && boundHost !== host) return { refusal: otherHost };
     this.#owners.set(name, { host, incarnation });
     return { name };
   }
@@ -64,12 +65,17 @@ export class IncomingNames {
     const { hasSeries, hostOfBound } = this.#ports;
     const plain = incomingLinkName(hello);
     const hosted = idInHost(plain, host);
-    // A link that has had the longer name keeps it. A plain name that looks like such a name could collide with one.
-    if (isHostedId(plain) || this.#owners.has(hosted) || hasSeries(hosted)) return hosted;
+    // A plain name that contains `@` could collide with the hosted name of another link.
+    if (isHostedId(plain)) return hosted;
+    // A link that has had the hosted name keeps it.
+    if (this.#owners.has(hosted) || hasSeries(hosted)) return hosted;
+    // The plain name belongs to the host whose messages are bound to it.
+    const boundHost = hostOfBound(plain);
+    if (boundHost !== null) return boundHost === host ? plain : hosted;
     const owner = this.#owners.get(plain);
-    // A broker that changes the host of its link keeps the name.
-    const hasMoved = owner?.incarnation === hello.incarnation && !this.#isConnected(plain);
-    const usedBy = hostOfBound(plain) ?? (hasMoved ? undefined : owner?.host) ?? host;
-    return usedBy === host ? plain : hosted;
+    if (owner === undefined || owner.host === host) return plain;
+    // The name was last used in another host. The link keeps it only if the same broker has moved its link from there.
+    const hasMoved = owner.incarnation === hello.incarnation && !this.#isConnected(plain);
+    return hasMoved ? plain : hosted;
   }
 }

@@ -47,24 +47,23 @@ export function compareFilters(
     const old = former && linkFilterOf(former);
     const filter = linkFilterOf(link);
     if (JSON.stringify(old?.options) === JSON.stringify(filter.options)) return [];
-    const stopped = old?.findStoppedTopics(filter) ?? [];
-    const warning = `the new filter stops topics of ${formatList(stopped)}. Other brokers destroy the messages of these topics that wait for this link, and the preview does not count them: look at the /forward/ queues there first`;
-    return [{ link: link.name, filter, warning: stopped.length === 0 ? null : warning }];
+    // The topics and patterns that pass the old filter, and that the new filter stops in whole or in part.
+    const stoppedTopics = old?.findStoppedTopics(filter) ?? [];
+    const warning = `the new filter stops topics of ${formatList(stoppedTopics)}. Other brokers destroy the messages of these topics that wait for this link, and the preview does not count them: look at the /forward/ queues there first`;
+    return [{ link: link.name, filter, warning: stoppedTopics.length === 0 ? null : warning }];
   });
 }
 
-/**
- * Lists the links whose connections the changes end, each with a reason for the operator. `bound` counts the messages
- * that have left their queues for a link and lack the other broker's answer.
- */
+/** Lists the links whose connections the changes end, each with a reason for the operator. */
 export function describeEndedLinks(
   { removed, renewed, restartsAll }: LinkChanges,
   links: readonly LinkDetails[],
 ): readonly { readonly link: string; readonly reason: string }[] {
   return links.flatMap(({ name: link, state, bound }) => {
-    const left =
+    // A link's `bound` messages have left their queues, and wait for the other broker's answer.
+    const releaseHint =
       bound === 0 ? '' : `; \`lockstep links release\` returns the ${formatQuantity(bound, 'message')} bound to it`;
-    if (removed.includes(link)) return [{ link, reason: `it is removed${left}` }];
+    if (removed.includes(link)) return [{ link, reason: `it is removed${releaseHint}` }];
     const restarts = state === 'open' && (restartsAll || renewed.some(({ name }) => name === link));
     return restarts ? [{ link, reason: 'it connects again with the new settings' }] : [];
   });

@@ -6,6 +6,8 @@ import type { LinkTransport } from './link-transport.ts';
 type TimeNotice = Extract<LinkMessage<never>, { readonly type: 'time' }>;
 
 const noticeEveryMs = 10_000;
+/** As the time of the last notice, this makes the first one due at once. */
+const neverSent = -Infinity;
 
 export interface TimeDifference {
   readonly link: string;
@@ -16,17 +18,20 @@ export interface TimeDifference {
 
 interface Comparison {
   readonly broker: string;
-  /** By the monotonic clock. */
+  /** When this side sent its last notice, by the monotonic clock. */
   sentAtMs: number;
-  /** How far each side has found itself behind the other. */
+  /** How far this broker has found its time behind the other's; 0: not behind, or not measured yet. */
   ownBehindMs: number;
+  /** The same measurement by the other broker, from its last notice. */
   otherBehindMs: number;
 }
 
 /**
- * Compares this broker's time with those of its neighbours. A notice can be long on its way, so a time in the past
- * proves nothing, but a time in the future does. Each side therefore measures only how far it is behind, and tells the
- * other side.
+ * Compares this broker's time with those of its neighbours. Each side regularly sends a *notice* with its time.
+ *
+ * If a notice says 12:00:05 and arrives at 12:00:00, the receiver is at least 5 s behind. If it arrives at 12:00:10, it
+ * may just have been slow, which proves nothing. Each side therefore measures only how far it is behind, and reports
+ * the result in its next notice.
  */
 export class LinkClocks {
   readonly #clock: Clock;
@@ -39,9 +44,10 @@ export class LinkClocks {
     this.#timeMs = timeMs;
   }
 
+  /** Starts a comparison if the other broker's first message says that it understands notices (`takesTimes`). */
   handleHello(connection: LinkTransport, { broker, takesTimes }: LinkHello): void {
     if (takesTimes === true)
-      this.#comparisons.set(connection, { broker, sentAtMs: -Infinity, ownBehindMs: 0, otherBehindMs: 0 });
+      this.#comparisons.set(connection, { broker, sentAtMs: neverSent, ownBehindMs: 0, otherBehindMs: 0 });
   }
 
   handleNotice(connection: LinkTransport, { timeMs, behindMs }: TimeNotice): void {

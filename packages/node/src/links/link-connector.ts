@@ -10,7 +10,7 @@ import { openLinkConnection, heartBeatMs } from './link-transport.ts';
 import type { LinkWirePorts, EstablishedTransport } from './link-transport.ts';
 
 export interface LinkConnectorPorts extends LinkWirePorts {
-  /** Connects and logs in (`dialLink`). `address`: the only one to try. */
+  /** Connects and logs in (`dialLink`). With `address`, it tries only that one of the link's addresses. */
   readonly dial: (link: LinkSettings, address?: BrokerAddress, clientId?: string) => Promise<ClientConnection>;
   readonly bridges: Bridges;
 }
@@ -62,7 +62,7 @@ export async function dialLink(
   clientId?: string,
 ): Promise<ClientConnection> {
   const { network, clock } = ports;
-  // If present, it opens the link's connections through the protocols between TCP and STOMP.
+  // If present, `dialOf` adds the protocols between TCP and STOMP, such as WebSocket.
   const dialOf = ports.links?.dialOf;
   const options = {
     network,
@@ -117,9 +117,11 @@ function orderAddresses(uri: string, random: Random): readonly BrokerAddress[] {
 }
 
 /**
- * Returns the link's extra headers for CONNECT. By default, `host` is the server's name, which the other broker may
- * take as an alias of its default host. A `host` that the settings name must match exactly, which `lockstep-exact-host`
- * asks for.
+ * Returns the link's extra headers for CONNECT.
+ *
+ * The `host` header normally has the server's name, and the other broker may map that name to its default virtual host.
+ * If the settings give a `host` that is none of the URI's servers, it must be a virtual host there.
+ * `lockstep-exact-host` then forbids that mapping.
  */
 function linkHeaders({ name, host, uri }: LinkSettings): readonly (readonly [string, string])[] {
   const namesHost = host !== null && !parseBrokerUri(uri).brokers.some(({ address }) => address.host === host);

@@ -50,7 +50,7 @@ export class LinkListener {
   readonly #links: NodeLinks;
   /** The open connections, whether this node serves or relays them. */
   readonly #incoming = new Set<IncomingLink>();
-  /** The master to which each relayed link leads. */
+  /** The master to which each relayed link leads. A link has no entry before its relay has begun. */
   readonly #relayedTo = new WeakMap<IncomingLink, NodeId>();
 
   constructor(node: LinkedNode, links: NodeLinks) {
@@ -80,9 +80,10 @@ export class LinkListener {
     const master = this.#node.master();
     // While no master is known, the relays stay: the same node may still be the master.
     if (master === null) return;
-    for (const incoming of this.#incoming)
-      // A link without an entry is not relayed, or not yet, and stays.
-      if ((this.#relayedTo.get(incoming) ?? master) !== master) incoming.connection.destroy();
+    for (const incoming of this.#incoming) {
+      const relayedTo = this.#relayedTo.get(incoming);
+      if (relayedTo !== undefined && relayedTo !== master) incoming.connection.destroy();
+    }
   }
 
   /** Disconnects links whose users have lost the permission to act as a link. */
@@ -127,19 +128,21 @@ export class LinkListener {
  * one then pauses until `drain`.
  */
 function relayConnections(incoming: Connection, master: Connection, host: string): void {
-  const relayTo = (other: Connection, from: Connection): ConnectionHandlers => ({
+  // Returns the handlers for the events of `source`.
+  const relayTo = (target: Connection, source: Connection): ConnectionHandlers => ({
     data: (chunk) => {
-      if (!other.write(chunk)) from.pause();
+      if (!target.write(chunk)) source.pause();
     },
-    // The destination's buffer is empty again, so its source may continue.
-    drain: () => other.resume(),
-    end: () => other.end(),
-    close: () => other.destroy(),
+    // The write buffer of `source` is empty again. The opposite direction has paused `target` because of that buffer.
+    drain: () => target.resume(),
+    end: () => target.end(),
+    close: () => target.destroy(),
   });
   master.start(relayTo(incoming, master));
   // The master has not seen the CONNECT frame, so the first frame tells it the link's virtual host.
   if (host !== defaultHost) master.write(encodeText(`SEND\n\n${host}\0`));
-  // While a long WebSocket message arrives, heart-beats tell the master that the link is alive. They can't land inside
-  // a frame, because a link puts only whole frames into its WebSocket messages.
+  // `receiving` reports a part of a long WebSocket message. Nothing is relayed until the message is complete, so
+  // heart-beats tell the master that the link is alive. They can't land inside a frame, because a link puts only whole
+  // frames into its WebSocket messages.
   incoming.start({ ...relayTo(master, incoming), receiving: () => void master.write(heartBeat) });
 }

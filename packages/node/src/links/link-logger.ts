@@ -39,9 +39,7 @@ export class LinkLogger {
     this.#isCheckDue = true;
   }
 
-  /**
-   * Resets the state for another *mastership*, the period in which a node is the master. Each logs its links itself.
-   */
+  /** Call it when the links end. When they open again, their states are logged anew. */
   reset(): void {
     this.#logged.clear();
     this.#isReconnectTimeOver = false;
@@ -63,7 +61,7 @@ export class LinkLogger {
       return this.#publishAdvisory(name, peer, 'started', '');
     }
     // A link that is still making its first attempt to connect has no reason yet, and is not logged.
-    const reason = state === 'paused' ? 'paused' : (lastError?.reason ?? this.#describeOrphan(name, bound));
+    const reason = state === 'paused' ? 'paused' : (lastError?.reason ?? this.#describeUnconnected(name, bound));
     if (reason === undefined) return;
     const reasons = before?.isUp === false ? before.reasons : new Set<string>();
     if (reasons.has(reason) || reasons.size >= reasonsMax) return;
@@ -80,11 +78,13 @@ export class LinkLogger {
   }
 
   /**
-   * Returns the reason to log for a link that has bound messages and has never failed in this mastership: it was
-   * removed from the configuration, or its broker has not connected since the master changed. `bound` counts the
-   * messages that have left their queues for the link and lack an answer. Undefined: there is nothing to log.
+   * Returns the reason to log for a link that is down without an error; undefined: there is nothing to log.
+   *
+   * A link that is not configured here makes no attempts, and so has no error. Either it was removed, or the other
+   * broker has not opened it since the master changed. Such a link matters only if messages have left their queues for
+   * it and lack an answer. `bound` counts these messages.
    */
-  #describeOrphan(name: string, bound: number): string | undefined {
+  #describeUnconnected(name: string, bound: number): string | undefined {
     if (!this.#isReconnectTimeOver || this.#isConfigured(name) || bound === 0) return undefined;
     return `the remote broker has not connected, and ${bound} messages wait for it; \`lockstep links release ${name}\` returns them to their queues`;
   }

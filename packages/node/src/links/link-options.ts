@@ -1,22 +1,10 @@
 /*
- * Derives the options of the links' code from the configuration (`LinkSettings`). A link has two ends. The *outgoing*
- * one is configured here, and connects. The *incoming* one has no configuration, and takes its options from the
- * *hello*, the first message of the connecting side.
+ * Derives the options of a link's two ends from the configuration. The *outgoing* end is configured here, and connects.
+ * `LinkSettings` describes its settings. The *incoming* end has no configuration, and takes its options from the
+ * *hello*, the first message of the connecting side. In options and in a hello, `sends` and `takes` say whether that
+ * side sends and accepts messages.
  *
- * A link to another product has a *bridge* as its far end, which translates to plain STOMP. Only a *duplex* link, or
- * one that *drains* queues of the other broker, brings messages to the connecting side.
- *
- * A link normally sends only what the other broker's consumers want, their *demand*. The settings add to that:
- *
- * - `peer` is the kind of the other broker. `lockstep` and `activemq` report their demand, and `stomp` does not.
- * - `include` and `exclude` are the *filter*: the destinations that may use the link. An empty `include` admits all.
- * - `statics` are the *static queues*, whose messages go to the other broker even without demand there.
- * - `drains` are queues of another product whose messages all come here, even without demand here.
- * - `preferLocal`: this broker's clients come first, and the link gets only what exceeds their capacity.
- * - `inFlightMax`: the most messages without a confirmation. `localHost`: the virtual host that the link serves here.
- *
- * In options and in a hello, `sends` and `takes` say whether that side sends and accepts messages. A *route* is one
- * broker's demand for one destination.
+ * If the other broker is not a Lockstep, the link talks to a *bridge* in this process, which translates to plain STOMP.
  */
 import { LinkFilter } from '@lockstep/core';
 import { bridgeFilterOf, bridgeWindowBytes } from '@lockstep/federation';
@@ -25,30 +13,31 @@ import { allTopics, inHost, plainName } from '@lockstep/kernel';
 
 import type { LinkSettings } from './link-settings.ts';
 
-/**
- * Options that the configuration does not offer. A pause begins at `ms`, and doubles up to `msMax`. `refusalPause`
- * follows a message that the other broker has refused. Demand is announced every `announceEveryMs`, in parts of
- * `announcedRoutesMax` routes. After a link has been down for `rerouteAfterMs`, its topic messages may take another
- * link.
- */
+/** Options that the configuration does not offer. A pause begins at `ms`, and doubles up to `msMax`. */
 const commonLinkOptions = {
   reconnect: { ms: 100, msMax: 5000 },
+  // The pause after the other broker has refused a message.
   refusalPause: { ms: 1000, msMax: 60_000 },
+  // How often a link announces *demand*, the destinations that consumers want, and how many in one announcement.
   announceEveryMs: 20,
   announcedRoutesMax: 1000,
+  // After a link has been down for this long, its topic messages may take another link.
   rerouteAfterMs: 10_000,
 } as const;
 
-/** The most links that a message may cross. This and the next default apply to a broker without links of its own. */
-const networkTtl = 8;
-/** How long a message waits before it returns to a broker that it has passed. The wait doubles with each visit. */
-const replayDelayMs = 100;
+/** The most links that a message may cross, for a broker without configured links. */
+const defaultNetworkTtl = 8;
+/**
+ * How long a message waits before it returns to a broker that it has passed, for a broker without configured links. The
+ * wait doubles with each visit.
+ */
+const defaultReplayDelayMs = 100;
 /** The longest wait of a message that moves back and forth between brokers. */
 const replayDelayMsMax = 60_000;
 /** After this time, subscribers behind a broken link miss messages. Durable subscriptions miss none. */
 const holdMs = 60_000;
 /** The most messages that an incoming link sends without a confirmation. */
-const inFlightMax = 4000;
+const incomingInFlightMax = 4000;
 /**
  * The pause after a refusal is short and fixed for a link to another product, because its bridge has its own pauses.
  */
@@ -61,9 +50,10 @@ export function outgoingLinkOptions(
 ): BrokerLink {
   const { name, duplex, preferLocal, bytesPerSecondMax, messageBytesMax, drains } = link;
   const filter = linkFilterOf(link);
-  const bridged = {
+  const bridgeOptions = {
+    // Whether the bridge may bring topic messages here.
     fetchesTopics: duplex && filter.passes(inHost(filter.host, allTopics)),
-    // The link itself needs no static queues, because its bridge announces them as demand.
+    // `statics` are queues whose messages take the link even without demand. A bridge announces them as demand instead.
     statics: [],
     refusalPause: bridgeRefusalPause,
     // The link may always have this many bytes without a confirmation, however slow the connection is.
@@ -79,17 +69,18 @@ export function outgoingLinkOptions(
     name,
     connects: true,
     sends: true,
+    // Messages come here over a duplex link, or from the queues that the link *drains* (empties) at the other broker.
     takes: duplex || drains.length > 0,
     filter,
     preferLocal,
-    ...(link.peer === 'lockstep' ? { statics: link.statics } : bridged),
+    ...(link.peer === 'lockstep' ? { statics: link.statics } : bridgeOptions),
   };
 }
 
 /**
- * The filter for the messages that this broker sends over a configured link. It excludes the drained queues, so that
- * their messages do not go back. The link's other filters need not: that of the bridge concerns the messages
- * that come here, and that of a hello goes to a Lockstep broker, for which the configuration allows no `drains`.
+ * The filter for the messages that this broker sends over a configured link. It also excludes the drained queues, so
+ * that their messages do not go back to the other broker. The bridge's own filter must admit these queues, because it
+ * applies to the messages that come here.
  */
 export function linkFilterOf(link: LinkSettings): LinkFilter {
   const { include, exclude } = link.peer === 'lockstep' ? link : bridgeFilterOf(link);
@@ -98,7 +89,7 @@ export function linkFilterOf(link: LinkSettings): LinkFilter {
 
 /**
  * Adds the filter and limits of a duplex link to its hello: the other broker must apply them to the messages that it
- * sends.
+ * sends. `drains` play no part, because a link to a Lockstep broker can't have any.
  */
 export function withRestrictions(hello: LinkHello, link: LinkSettings | undefined): LinkHello {
   if (link?.peer !== 'lockstep' || !link.duplex) return hello;
@@ -117,7 +108,7 @@ export function withRestrictions(hello: LinkHello, link: LinkSettings | undefine
 export function incomingLinkOptions(name: string, hello: LinkHello, host: string): BrokerLink {
   return {
     ...commonLinkOptions,
-    inFlightMax,
+    inFlightMax: incomingInFlightMax,
     bytesPerSecondMax: hello.bytesPerSecondMax ?? Infinity,
     messageBytesMax: hello.messageBytesMax ?? Infinity,
     name,
@@ -135,11 +126,11 @@ export function incomingLinkOptions(name: string, hello: LinkHello, host: string
  * greatest `networkTTL` apply.
  */
 export function networkOptions(links: readonly LinkSettings[]): BrokerLinksOptions {
-  const ms = Math.min(...links.map((link) => link.replayDelayMs), links.length === 0 ? replayDelayMs : Infinity);
+  const ms = links.length === 0 ? defaultReplayDelayMs : Math.min(...links.map((link) => link.replayDelayMs));
   return { networkTtl: networkTtlOf(links), replayDelay: { ms, msMax: Math.max(ms, replayDelayMsMax) }, holdMs };
 }
 
 /** Returns the `networkTTL` of a broker with these links of its own. It applies to incoming links too. */
 export function networkTtlOf(links: readonly LinkSettings[]): number {
-  return links.length === 0 ? networkTtl : Math.max(...links.map((link) => link.networkTtl));
+  return links.length === 0 ? defaultNetworkTtl : Math.max(...links.map((link) => link.networkTtl));
 }

@@ -36,15 +36,18 @@ export class LinkService {
   }
 
   /**
-   * The links as this node knows them. Only the master has any. `configured` says where a link's settings are: `here`,
-   * `there` at the broker that opens it, or `nowhere` if it was removed and the log still knows it. Only a link that is
-   * configured here has `drained`, the progress of the queues that it empties at another product, and `obstacles`.
+   * The links as this node knows them. Only the master has any. `configured` says where a link's settings are:
+   *
+   * - `here`: at this broker. Only such a link can have `obstacles`, and `drained`, the progress of the queues that it
+   *   empties at another product.
+   * - `there`: at the other broker, which opens the link.
+   * - `nowhere`: the link was removed from the configuration, but the log still knows it.
    */
   get local(): readonly LinkView[] {
     const links = this.#links;
-    return links.details.map((ofLink): LinkView => {
-      const localHost = links.hostOf(ofLink.name);
-      const details = localHost === defaultHost ? ofLink : { ...ofLink, localHost };
+    return links.details.map((reported): LinkView => {
+      const localHost = links.hostOf(reported.name);
+      const details = localHost === defaultHost ? reported : { ...reported, localHost };
       const settings = links.settingsOf(details.name);
       if (settings !== undefined) {
         const { uri, duplex, drains } = settings;
@@ -107,7 +110,8 @@ export class LinkService {
     const { type, link } = order;
     const known = this.local.find(({ name }) => name === link);
     if (type === 'release') return this.#release(link, known);
-    // A paused link may have left the list, and would be paused again when it returns.
+    // A paused link may have left the list while the log still records its pause. The link would be paused again when
+    // it returns, so `resume` must work for it too.
     const endsLoggedPause = type === 'resume' && this.#node.broker.replica.state.links.paused.has(link);
     return known !== undefined || endsLoggedPause ? this.#changePause(order) : this.#notFound(link);
   }

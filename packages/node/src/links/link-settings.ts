@@ -7,13 +7,14 @@ export type LinkPeer = (typeof linkPeers)[number];
 /** A link to another logical broker, as the configuration has it. */
 export interface LinkSettings {
   readonly name: string;
+  /** The product of the other broker. */
   readonly peer: LinkPeer;
   readonly uri: string;
   /** Messages also come from the other broker. */
   readonly duplex: boolean;
   /** Patterns of the destinations that may use the link; empty: everything. */
   readonly include: readonly string[];
-  /** The exchanges whose patterns are in `include`. Absent: none. */
+  /** The RabbitMQ exchanges that the link serves. `include` has their patterns too. Absent: none. */
   readonly exchanges?: readonly LinkedExchange[];
   /** Patterns of the destinations that may not use the link, even if `include` has them. */
   readonly exclude: readonly string[];
@@ -27,7 +28,7 @@ export interface LinkSettings {
   readonly preferLocal: boolean;
   readonly login: string | null;
   readonly passcode: string | null;
-  /** What CONNECT names as `host`; null: that of the address. */
+  /** The `host` header of CONNECT, which selects a virtual host at the other broker; null: the server's name. */
   readonly host: string | null;
   /**
    * The *virtual host*, a separate space of names, that the link serves here; absent: the default one. The names and

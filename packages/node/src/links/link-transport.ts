@@ -9,20 +9,19 @@ export interface LinkTransport {
   /** The message goes out with the next `flush`. */
   send(message: LinkMessage<ForwardedMessage>): void;
   flush(): void;
-  /** The bytes that wait for the network. Absent: the transport refuses messages by itself when too many wait. */
+  /** The bytes that wait for the network. Absent for a bridge, which limits its waiting messages by itself. */
   readonly unsentBytes?: number;
   /** Closes the connection and tells the remote broker why, if it can receive that. No events follow. */
   close(reason: string): void;
 }
 
-/** `end`: the transport that reports the event. */
 export interface LinkTransportEvents {
-  message(end: LinkTransport, message: LinkMessage<ForwardedMessage>): void;
+  message(source: LinkTransport, message: LinkMessage<ForwardedMessage>): void;
   /**
    * The last call, made once. `refused`: the number of this broker's message that the other broker could not read, and
    * that has therefore ended the connection; null: none.
    */
-  lost(end: LinkTransport, reason: string, refused: number | null): void;
+  lost(source: LinkTransport, reason: string, refused: number | null): void;
 }
 
 /**
@@ -42,30 +41,29 @@ export interface EstablishedTransport {
 export const heartBeatMs = 5000;
 
 /**
- * A *step* is one piece of work that can change thousands of *routes*, the records of which broker wants which
- * destination: reading a large announcement of routes, or handling the loss of a connection. This many steps run in one
- * turn of the event loop, for all links of a node together (`LinkWirePorts.demandTurns`).
+ * A *demand step* is a piece of work that can change thousands of records of which broker wants which destination.
+ * There are two kinds: reading a large frame, which usually announces such records, and handling the loss of a
+ * connection. This many steps run in one turn of the event loop, for all links of a node together.
  *
- * With more, the master would write *interests*, the entries which say that another broker wants a topic, to its log
- * faster than it applies them. The receipts of its clients would wait behind them.
+ * With more steps, the master would write the changes to its log faster than it applies them. The receipts of its
+ * clients would wait behind those entries.
  */
 export const demandStepsPerTurn = 1;
 
 /**
- * A *large* frame is a long message of the protocol, usually an announcement. A link waits behind the other links for
- * its first one, and then goes first until it has had this many. When many brokers connect to a new master, each is
- * therefore served as soon as its own subscriptions are known. If the links took turns, all of them would be served
- * only at the end.
+ * A link reads up to this many large frames in a row, and then goes to the back of the queue of demand steps.
+ *
+ * When many brokers connect to a new master, the first broker is then served as soon as its own frames are read. If the
+ * links alternated after each frame, no broker would be served until nearly all frames were read.
  */
 const largeFramesInRow = 20;
 
 export interface LinkWirePorts {
   readonly clock: Clock;
   /**
-   * The queue of the steps (see `demandStepsPerTurn`). All links of a node share it, because the node can get such work
-   * from all its neighbours at once (ADR 0063). `runLater` adds a step at the end of the queue, and `runNext` at its
-   * head. Both run it in a later turn. Each step calls `spend`, and `isSpent` says that this turn allows no further
-   * one.
+   * The queue of the demand steps. All links of a node share it, because the node can get such work from all its
+   * neighbours at once (ADR 0063). `runLater` adds a step at the back, and `runNext` at the front. A step calls `spend`
+   * when it runs, and `isSpent` is true if the present turn allows no further step.
    */
   readonly demandTurns: TurnQueue;
   /**
@@ -78,17 +76,17 @@ export interface LinkWirePorts {
  * Opens a link on a connection that has completed its handshake. `connects`: this side has connected.
  *
  * `LinkConnection` reads and writes the frames, and has no clock. This function gives it heart-beats, and decides when
- * it may continue to read (`pull`): at the end of the turn, or in a step of `demandTurns` if the next frame is large.
+ * it may continue to read (`pull`): at the end of the turn, or in a demand step if the next frame is large.
  *
- * `relayed` is set if a *slave*, another node of this broker, relays the connection and names its virtual host in the
- * first frame. It gets that host.
+ * Pass the callback `onRelayedHost` if another node of this broker relays the connection, and names the link's virtual
+ * host in the first frame. The callback gets that name.
  */
 export function openLinkConnection(
   connection: Connection,
   connects: boolean,
   { clock, demandTurns, demandBytesMax }: LinkWirePorts,
   events: LinkTransportEvents,
-  relayed?: (host: string) => void,
+  onRelayedHost?: (host: string) => void,
 ): LinkConnection {
   // Counts the large frames of this connection, for `largeFramesInRow`.
   let largeFrames = 0;
@@ -103,8 +101,8 @@ export function openLinkConnection(
     else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);
     else demandTurns.runNext(pullLarge);
   };
-  // A loss goes before all announcements, because the link takes messages from their queues for this connection until
-  // it learns of the loss.
+  // A loss goes to the front of the queue, because the link keeps taking messages from their queues for this connection
+  // until it learns of the loss.
   const lost = (reason: string, refused: number | null): void => {
     const report = (): void => {
       demandTurns.spend();
@@ -118,7 +116,7 @@ export function openLinkConnection(
     connects ? 'SEND' : 'MESSAGE',
     {
       message: (message) => events.message(wire, message),
-      relayed,
+      onRelayedHost,
       more,
       lost,
     },

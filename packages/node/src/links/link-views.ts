@@ -30,14 +30,15 @@ export function holdsUpTopic({ destination, topics = [] }: LinkRefusal, topic: s
 
 /**
  * Describes the messages that stay here because a linked broker refuses them. `broker` is the neighbour that refuses
- * them. If they are for a broker behind it, they wait there in that broker's *forward queue*, which is then the full
- * one.
+ * them. `addressee` is the broker for which a topic's messages are meant, and is empty for a queue's messages.
+ *
+ * For example, Paris refuses messages for Lyon. Paris would keep them in /forward/lyon, its *forward queue* for Lyon,
+ * so that queue is the full one.
  */
 export function describeRefusal({ link, broker, destination, addressee, topics = [destination] }: LinkRefusal): {
   reason: string;
   remedy: string;
 } {
-  // `addressee` is the broker for which a topic's messages are meant. A queue's messages have none.
   const hasAddressee = addressee !== '';
   const isInTransit = hasAddressee && addressee !== broker;
   const forAddressee = isInTransit ? ` for broker ${addressee}` : '';

@@ -29,12 +29,12 @@ export interface NodeLinking {
 }
 
 /**
- * Creates the parts, and connects them to the node. `broker.master.links` is null unless this node is a master whose
- * links can begin, so each callback has an answer for that case.
+ * Creates the parts, and connects them to the node. `MasterLinks` decides what the links send, `NodeLinks` has their
+ * connections, and `connectLink` opens the outgoing ones. The callbacks read the broker in two ways:
  *
- * That object is the `LocalBroker`: the links' access to this broker during one *mastership*, the period in which this
- * node is the master. `broker.replica` is the state that the log has committed, which every node has. `MasterLinks`
- * decides what the links send, `NodeLinks` has their connections, and `connectLink` opens the outgoing ones.
+ * - `broker.replica` is the state that the log has committed, which every node has.
+ * - `broker.master.links` is the links' access to the master. It is null unless this node is a master whose links can
+ *   begin, so each callback has an answer for that case.
  */
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
@@ -49,15 +49,15 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const bridges = new Bridges({
     broker: options.broker,
     clock,
-    // For the random *marks* in the ids of subscriptions, by which the frames of an ActiveMQ are told apart.
+    // A bridge puts random text into the ids of its subscriptions, to find the start of each frame from an ActiveMQ.
     random: options.random.fork('link marks'),
     keeper,
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now,
     checksInvariants,
   });
-  // Limits how often other brokers can make this one take a new *incarnation*, the number that shows a loss of data,
-  // which restarts all links. It outlives masterships.
+  // Limits how often other brokers can make all links restart by claiming that this broker has lost data. It is created
+  // here, so that its waits outlast those restarts.
   const renewals = new RenewalPacer(clock);
   const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
@@ -79,10 +79,11 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
         )
       );
     },
-    // The links that the log knows, for the time before they open. The callback says that no link has been added yet.
+    // The links that the log knows, for the time before they open.
     absentLinks: () => {
       const { master } = broker;
-      return master?.links ? absentLinks(master.links, () => false, master.timekeeping.beganMs) : [];
+      const isAdded = (): boolean => false;
+      return master?.links ? absentLinks(master.links, isAdded, master.timekeeping.beganMs) : [];
     },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
@@ -90,8 +91,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     // A link's *series* numbers its *bound* messages, which wait for the other broker's answer.
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
-      // The first bound message with a destination gives the virtual host. A repair of the log leaves a placeholder
-      // without a destination for a lost one.
+      // The first bound message gives the virtual host. An empty destination marks a placeholder, which a repair of the
+      // log has left for a lost message.
       for (const { destination } of broker.master?.links?.state.seriesOf(link)?.items() ?? [])
         if (destination !== '') return hostOf(destination);
       return null;
@@ -142,22 +143,26 @@ function createKeeper(
 }
 
 /**
- * Returns what the bridge to another product may read of this broker. The bridge's names lack the virtual host.
- * `countFree` says how many more messages a queue admits, and `refusalOf` why one of some size does not fit (null: it
- * fits). `countDropped` counts a message that was never stored, and that the bridge does not send.
+ * Returns the access that the bridge to another product has to this broker. The bridge's names lack the virtual host.
+ *
+ * - `countDropped` counts a message that was never stored, and that the bridge does not send.
+ * - `bound` returns the link's messages that wait for an answer.
+ * - `countFree` says how many more messages a queue admits.
+ * - `refusalOf` says why a message of some size does not fit; null: it fits.
  */
 function localStore(broker: Broker, link: string, host: string): LocalStore {
-  // `countDropped` uses the `LocalBroker` from the time at which the bridge was created. When the links close, a bridge
-  // counts its dropped messages after that object has closed, and reading `master.links` would then open a new one.
+  // `master.links` is a getter that opens a new object if the last one has closed. A bridge counts its dropped messages
+  // just after that closing, so `countDropped` must use the object from the time of the bridge's creation.
   const local = broker.master?.links;
   return {
-    // Another product is told of no gap, so the timestamp does not matter.
+    // The timestamp serves only to tell a Lockstep broker which messages it has missed, so any value will do here.
     countDropped: ({ destination, to }, cause) =>
       local?.unstored.countDropped({ destination: inHost(host, destination), timestampMs: 0, to }, cause),
     bound: () => broker.master?.links?.state.seriesOf(link) ?? null,
     countFree: (queue) => {
       const capacity = broker.master?.links?.capacity.capacityFor(inHost(host, queue));
-      // `queueRoom` still includes the messages from links whose entries are proposed and not applied yet (`arriving`).
+      // `arriving` counts messages from links that are proposed to the log and not applied yet. They will need room
+      // too.
       return capacity === undefined ? 0 : capacity.queueRoom - capacity.arriving;
     },
     refusalOf: (destination, size) =>

@@ -26,10 +26,9 @@ interface Question {
 const timeoutMs = 1000;
 
 /**
- * Lets `lockstep explain` follow a message over a link. Each broker gives a message its own id, and both know only its
- * `number` in the link's `series`. This class asks the remote broker for the id that belongs to that number, and
- * answers such questions from remote brokers. A *series* is the consecutive numbers of a link's messages, and `opened`
- * tells the series of one link apart.
+ * Lets `lockstep explain` follow a message over a link. Each broker gives a message its own id. The two brokers share
+ * only the message's `number` in a *series*, the consecutive numbers of a link's messages. This class asks the remote
+ * broker for the id that belongs to a number, and answers such questions from remote brokers.
  *
  * Invariant: each question gets one answer, from the reply, the timeout or the end of the connection.
  */
@@ -59,6 +58,7 @@ export class MessageLocator {
       return;
     }
     for (const question of this.#questions) {
+      // `opened` tells the series of one link apart.
       const isAnswer = question.link === link && question.number === number && question.series.opened === series.opened;
       if (isAnswer) question.answer(message.id);
     }

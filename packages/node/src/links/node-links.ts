@@ -53,7 +53,7 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
    * not committed yet, or its nodes have not reported their consumers.
    */
   readonly open: (options: BrokerLinksOptions, connections: ConnectionPort) => BrokerLinks | null;
-  /** The links that the log knows, for the time in which `open` fails. */
+  /** The links that the log knows. Operators see these while `open` returns null. */
   readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
@@ -64,7 +64,7 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly pausedLinks: () => ReadonlySet<string>;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
-  /** What the bridges to other products know. */
+  /** The *bridges*, which translate between a link and a broker of another product. */
   readonly bridges: Pick<Bridges, 'admits' | 'obstacles'>;
   /** Looks after the links' durable subscriptions at other products while the links are open. */
   readonly keeper: Pick<SubscriptionKeeper<LinkSettings>, 'begin' | 'end' | 'setLinks'>;
@@ -73,7 +73,7 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
   /** An event has arrived: call `flush` at the end of this turn of the event loop. */
   readonly wake: () => void;
-  /** For simulations: replaces the option of that name in all links. */
+  /** For simulations: overrides the most routes that a link puts into one announcement of demand. */
   readonly announcedRoutesMax?: number | undefined;
   /** For tests: each `flush` compares the connections with the state of their links. */
   readonly checksInvariants: boolean;
@@ -108,22 +108,15 @@ export class NodeLinks implements ConnectionPort {
   #settings: ReadonlyMap<string, LinkSettings>;
   /** The result of `pausedLinks` at the last `followPauses`. */
   #paused: ReadonlySet<string> = new Set();
-  /**
-   * Asks other brokers, for operators, which id a transferred message has there, and answers their questions. It asks
-   * over a link only between `handleHello` and `handleDisconnect`.
-   */
+  /** Asks other brokers which id a transferred message has there, and answers their questions. */
   readonly #locator: MessageLocator;
   readonly #clocks: LinkClocks;
-  /**
-   * Null: this node is not the master, or its links are not open. `add` creates or replaces a link, `notify` gives it
-   * an event, and `processTurn` does the work that is due. A link's `state` is `greeting` from its connection to the
-   * other side's hello, and then `open`.
-   */
+  /** Decides what the links send. Null: this node is not the master, or its links are not open. */
   #links: BrokerLinks | null = null;
   /**
-   * The links of this mastership are still to be opened. From the first attempt on, the master collects changes for the
-   * links, and these pile up until the links are open. So the attempts continue until one succeeds, even if no link is
-   * configured any more.
+   * True from the first request or attempt to open the links until an attempt succeeds. Meanwhile the master collects
+   * changes for the links, and only open links consume them. So the attempts continue even if no link is configured any
+   * more.
    */
   #isOpening = false;
   /** By link. */
@@ -131,21 +124,18 @@ export class NodeLinks implements ConnectionPort {
   /** The link that each connection belongs to, once known. */
   readonly #linkNames = new WeakMap<LinkTransport, string>();
   /**
-   * Incoming connections without a link: they have sent no hello yet, or the links of this mastership are not open. The
-   * value is the hello.
+   * Incoming connections that belong to no link yet. The value is null until the hello arrives. A connection stays here
+   * with its hello only while the links of this mastership are not open.
    */
   readonly #unnamed = new Map<LinkTransport, LinkHello | null>();
   /**
-   * Links that other brokers have opened, each with its directions, filter, limits and host as JSON. A link that
-   * reconnects with the same text continues, and any other is added anew.
+   * For each link that another broker has opened: its directions, filter, limits and host as JSON. A link that
+   * reconnects with the same options continues. With other options, it is added anew.
    */
-  readonly #incomingDirections = new Map<string, string>();
-  /**
-   * Names the incoming links, and knows their virtual hosts. `claim` refuses a hello if a different broker is connected
-   * under that name, or if messages of another host are bound to the link.
-   */
+  readonly #incomingOptions = new Map<string, string>();
+  /** Names the incoming links, and knows their virtual hosts. */
   readonly #incomingNames: IncomingNames;
-  /** Attempts to connect, by link. Only the latest attempt counts. */
+  /** By link: the number of the latest attempt to connect. The result of an attempt with another number is ignored. */
   readonly #attempts = new Map<string, number>();
   readonly #events: LinkTransportEvents = {
     message: (from, message) => this.#handleMessage(from, message),
@@ -183,7 +173,7 @@ export class NodeLinks implements ConnectionPort {
     return this.#links?.remoteDemand(queue) ?? [];
   }
 
-  /** See `MasterLinks.hasConnected`. */
+  /** Whether the link's other broker has answered in this mastership. Until then, its consumers are unknown. */
   hasConnected(link: string): boolean {
     return this.#links?.hasConnected(link) === true;
   }
@@ -215,9 +205,9 @@ export class NodeLinks implements ConnectionPort {
     }));
   }
 
-  /** See `LinkClocks.compare`. */
+  /** Sends this broker's time to the neighbours if that is due, and returns the known differences of their times. */
   compareTimes(): readonly TimeDifference[] {
-    // A link's own hello must be its first message.
+    // Only open links may send the time, because a link's own hello must be its first message.
     const open = new Set(this.details.filter(({ state }) => state === 'open').map(({ name }) => name));
     return this.#clocks.compare([...this.#connections].filter(([name]) => open.has(name)));
   }
@@ -319,13 +309,12 @@ export class NodeLinks implements ConnectionPort {
    * master. `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
    */
   accept(connection: Connection, host: string | null = defaultHost): void {
-    // `link` is the connection, wrapped so that it reaches only one virtual host. It belongs to no link until its
-    // hello.
-    const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
-    const link = new HostTransport(host ?? defaultHost, this.#ports, this.#events, (events) =>
-      openLinkConnection(connection, false, this.#ports, events, relayed),
+    const onRelayedHost = host === null ? (named: string) => void (transport.host = named) : undefined;
+    // The wrapper confines the connection to one virtual host.
+    const transport = new HostTransport(host ?? defaultHost, this.#ports, this.#events, (events) =>
+      openLinkConnection(connection, false, this.#ports, events, onRelayedHost),
     );
-    this.#unnamed.set(link, null);
+    this.#unnamed.set(transport, null);
     this.#ports.wake();
   }
 
@@ -364,7 +353,8 @@ export class NodeLinks implements ConnectionPort {
     this.#logger.logChanges(this.#links);
     this.#turnTimer.schedule(this.#links.nextTurnInMs);
     if (this.#ports.checksInvariants) this.#checkInvariants(this.#links);
-    // The broker takes a new *incarnation*, the number by which others notice a loss of data, so all links begin again.
+    // `isOutdated`: this broker is taking a new *incarnation*, the number by which other brokers notice a loss of data.
+    // Each hello has stated the old number, so all links must connect again.
     if (this.#links.isOutdated) this.#restart(faultTexts.outdated);
   }
 
@@ -376,7 +366,7 @@ export class NodeLinks implements ConnectionPort {
     for (const name of this.#connections.keys()) this.#locator.handleDisconnect(name);
     this.#connections.clear();
     this.#unnamed.clear();
-    this.#incomingDirections.clear();
+    this.#incomingOptions.clear();
     this.#attempts.clear();
     this.#links?.close();
     this.#links = null;
@@ -388,10 +378,10 @@ export class NodeLinks implements ConnectionPort {
   /** Pauses and resumes the links whose state in the log has changed. Each `flush` does this too. */
   followPauses(): void {
     const before = this.#paused;
-    const now = this.#ports.pausedLinks();
-    if (before === now) return;
-    this.#paused = now;
-    for (const name of [...before, ...now]) if (before.has(name) !== now.has(name)) this.#reportPause(name);
+    const after = this.#ports.pausedLinks();
+    if (before === after) return;
+    this.#paused = after;
+    for (const name of [...before, ...after]) if (before.has(name) !== after.has(name)) this.#reportPause(name);
   }
 
   #isPaused(name: string): boolean {
@@ -405,7 +395,7 @@ export class NodeLinks implements ConnectionPort {
   /** Returns the bound messages of a link that is down to their queues. False: nothing has happened. */
   release(name: string): boolean {
     const done = this.#links?.release(name) ?? false;
-    if (done) this.#incomingDirections.delete(name);
+    if (done) this.#incomingOptions.delete(name);
     if (done) this.#incomingNames.release(name);
     this.#ports.wake();
     return done;
@@ -433,6 +423,11 @@ export class NodeLinks implements ConnectionPort {
     );
   }
 
+  /**
+   * Sends a message of the link's protocol. Some of these carry a client's message in their field `message`. If a
+   * broker has computed that message's expiry from its own clock (`datedExpiryBit`), the remaining lifetime is sent
+   * too, because the receiver's clock may differ.
+   */
   send(name: string, message: LinkMessage<ForwardedMessage>): void {
     const connection = this.#connections.get(name);
     if (message.type === 'hello') connection?.send(withRestrictions(message, this.#settings.get(name)));
@@ -455,6 +450,7 @@ export class NodeLinks implements ConnectionPort {
   }
 
   #checkInvariants({ details }: BrokerLinks): void {
+    // A link is `greeting` from its connection until the other side's hello, and then `open`.
     const connected = details.filter(({ state }) => state === 'greeting' || state === 'open');
     for (const { name } of connected) assert(this.#connections.has(name), 'a connected link has a connection');
     assert(connected.length === this.#connections.size, 'each connection belongs to a connected link');
@@ -511,6 +507,7 @@ export class NodeLinks implements ConnectionPort {
       this.#locator.handleHello(name);
       this.#logger.scheduleCheck();
     }
+    // Reverses `send`: the remaining lifetime of a client's message becomes an expiry by this broker's clock.
     const isDated = 'message' in message && (message.message.envelope & datedExpiryBit) !== 0;
     const local = isDated ? { ...message, message: withLocalExpiry(message.message, this.#ports.now()) } : message;
     this.#links?.notify(name, { type: 'received', message: local });
@@ -538,21 +535,21 @@ export class NodeLinks implements ConnectionPort {
   /** Gives the connection to the link that its hello names. It replaces an earlier connection of that link. */
   #openIncomingLink(connection: LinkTransport, hello: LinkHello, links: BrokerLinks): void {
     this.#unnamed.delete(connection);
-    const host = hostOfLink(connection);
+    const host = hostOfConnection(connection);
     const claim = this.#incomingNames.claim(hello, host);
     if ('refusal' in claim) return connection.close(claim.refusal);
     const { name } = claim;
     const { sends, takes, filter, bytesPerSecondMax, messageBytesMax } = hello;
-    const directions = JSON.stringify([sends, takes, filter, bytesPerSecondMax, messageBytesMax, host]);
+    const options = JSON.stringify([sends, takes, filter, bytesPerSecondMax, messageBytesMax, host]);
     const previous = this.#connections.get(name);
     if (previous !== undefined) {
       this.#connections.delete(name);
       links.notify(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
       previous.close('replaced by a new connection');
     }
-    if (this.#incomingDirections.get(name) !== directions) {
+    if (this.#incomingOptions.get(name) !== options) {
       this.#addLink(incomingLinkOptions(name, hello, host), links);
-      this.#incomingDirections.set(name, directions);
+      this.#incomingOptions.set(name, options);
     }
     this.#attach(name, connection);
     this.#clocks.handleHello(connection, hello);
@@ -582,7 +579,7 @@ export class NodeLinks implements ConnectionPort {
   }
 }
 
-function hostOfLink(connection: LinkTransport): string {
+function hostOfConnection(connection: LinkTransport): string {
   return connection instanceof HostTransport ? connection.host : defaultHost;
 }
 

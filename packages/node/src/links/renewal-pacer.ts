@@ -3,13 +3,13 @@ import type { Clock } from '@lockstep/kernel';
 const firstPauseMs = 1000;
 
 /**
- * Limits how often linked brokers can make this one *renew its incarnation*. That number tells a broker's present data
- * from data that it has lost, and must rise if a neighbour knows a higher one.
+ * Limits how often linked brokers can make this one *renew its incarnation*. The incarnation is a number that tells a
+ * broker's present data from data that it has lost. This broker must raise it if a neighbour knows a higher one.
  *
- * Any linked broker can claim that, and a renewal restarts the links of all virtual hosts. A true claim follows a
- * restore and is rare, so after each renewal that a link of a host has caused, that host must wait before the next one.
- * The wait doubles each time. It has no upper limit, and starts again at `firstPauseMs` only with a new process. A wait
- * grows long only through many renewals: after 10 it is about 9 minutes.
+ * Any linked broker can claim to know a higher one, and a renewal restarts the links of all virtual hosts. A true claim
+ * follows a restore and is rare. So after a link has caused a renewal, the links of its virtual host must wait before
+ * they can cause the next one. The wait doubles each time: it is 1 s after the first renewal, and about 9 minutes after
+ * the tenth. It has no upper limit, and only a new process resets it.
  */
 export class RenewalPacer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
