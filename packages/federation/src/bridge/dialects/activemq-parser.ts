@@ -4,6 +4,8 @@ import { indexOfText, joinKept, lastIndexOfText, StompError } from '@lockstep/st
 import type { Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 const lineFeed = 0x0a;
+/** As the offset of a mark: it lies before every frame. */
+const noMark = -Infinity;
 const lengthLine = '\ncontent-length:';
 /** ActiveMQ ends a frame with NUL and LF. Heart-beats may follow. */
 const frameEnd = /\0\n+$/;
@@ -32,12 +34,15 @@ export class ActiveMqParser implements FrameSource<Frame> {
   #parser = createNodeParser();
   /** The latest chunks, kept for parsing again. They include all bytes that `#parser` has not returned as frames. */
   #chunks: Uint8Array[] = [];
-  /** The last bytes, one fewer than the mark has, as Latin-1. They may begin a mark, or show the end of a frame. */
+  /**
+   * The end of the input as Latin-1, one byte shorter than the mark. It reveals a mark that is split between two
+   * chunks, and whether the input stops at the end of a frame.
+   */
   #tail = '';
   /** The length of the stream so far, including the headers that `#dropLength` has removed. */
   #receivedBytes = 0;
-  /** The offsets of the last two marks in the stream, the earlier one first; -Infinity: there is none yet. */
-  #marks = [-Infinity, -Infinity];
+  /** The offsets of the last two marks in the stream, the earlier one first. */
+  #marks = [noMark, noMark];
   /** `requestFrame` was called for the frame that is incomplete now. */
   #hasRequested = false;
 
@@ -55,7 +60,8 @@ export class ActiveMqParser implements FrameSource<Frame> {
   feed(bytes: Uint8Array): void {
     const mark = this.#mark;
     const offset = this.#receivedBytes;
-    // Only the last two marks matter. They are among the last two of this chunk, and one that begins in `#tail`.
+    // Only the last two marks of the stream matter. The new candidates, in the order of the stream, are a mark that is
+    // split between `#tail` and this chunk, and the last two marks within this chunk.
     const split = (this.#tail + latin1(bytes.subarray(0, mark.length - 1))).indexOf(mark);
     const last = lastIndexOfText(bytes, mark, bytes.length);
     const previous = last > 0 ? lastIndexOfText(bytes, mark, last - 1) : -1;
@@ -94,7 +100,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
    * own head has one mark, so a second mark belongs to the next frame.
    */
   #reachesIntoNext(frame: Frame | null): boolean {
-    // Both of the last two marks lie in the incomplete frame if the earlier one does.
+    // An incomplete frame is the end of the input. So it contains two marks if the second to last mark lies within it.
     if (frame === null) return this.#marks[0]! >= this.#receivedBytes - this.#parser.bufferedBytes;
     return frame.hasContentLength && indexOfText(frame.body, this.#mark, 0) !== -1;
   }
@@ -105,7 +111,8 @@ export class ActiveMqParser implements FrameSource<Frame> {
     if (bufferedBytes <= (this.#chunks.at(-1)?.length ?? 0)) this.#chunks = this.#chunks.slice(-1);
     if (bufferedBytes === 0) this.#chunks = [];
     if (this.#hasRequested || !this.isMidFrame || !frameEnd.test(this.#tail)) return;
-    // Either the frame has ended, or the rest of a binary body is late. Only the next frame can tell.
+    // The parser expects more bytes, but the input stops like a complete frame. Either the length is wrong, or a binary
+    // body contains these bytes and its rest is late. Only the next frame can tell.
     this.#hasRequested = true;
     this.#requestFrame();
   }

@@ -20,11 +20,14 @@ const idOfStompSender = /:-1:\d+:\d+$/;
 /** The error for a second connection with the same `client-id`. */
 const nameInUse = /already connected/;
 /**
- * Marks a message of which ActiveMQ may have left out the body. Headers that begin with `lockstep-` would not cross a
- * link.
+ * The header line for a message whose body ActiveMQ may have left out. It begins with `x-`, because headers that begin
+ * with `lockstep-` would not cross a link.
  */
 const unknownBodyLine = encodeUtf8('x-lockstep-body:unknown\n');
-/** The random bytes in the mark of a connection, by which `ActiveMqParser` recognizes the start of a frame. */
+/**
+ * Each connection has a random *mark* of this many bytes in the ids of its subscriptions and receipts. `ActiveMqParser`
+ * recognizes the start of a frame by the mark.
+ */
 const markBytes = 12;
 
 /**
@@ -41,7 +44,7 @@ export const activeMq: Dialect = {
   mayLimitDeliveries: false,
   hasStableIds: true,
   acceptsOneAckForCopies: true,
-  // It does so at an object whose class it does not have or trust.
+  // ActiveMQ closes the connection at an object message whose class it does not have or trust.
   closesAtUnconvertible: true,
   namesReceiptInErrors: true,
 
@@ -52,8 +55,8 @@ export const activeMq: Dialect = {
     const effective = pattern.replace(/(?<=[./]>)\..*/s, '');
     return !isComposite(destination) && DestinationPattern.parse(effective)?.covers(destination) === true;
   },
-  // Without a connection of its own, the topic can still use a shared one. But ActiveMQ refuses the name of a durable
-  // subscription only until it notices that the previous connection is dead.
+  // After a refusal, an ordinary subscription on a shared connection serves the topic. `nameInUse` is not a refusal,
+  // because that error lasts only until ActiveMQ notices that the previous connection is dead.
   isDurableRefusal: (reason) => !nameInUse.test(reason),
   isRequesterGone: (error) => isDeletedTemporaryError(error.header('message') ?? ''),
   // ActiveMQ also needs the name as the connection's `client-id`.
@@ -75,6 +78,7 @@ function createTranslator({ clock, random, mayReach, activeMqReplies }: Translat
     replaceReplyTo(replyTo) {
       // The temporary destination at ActiveMQ that stands for `replyTo`; null: there is none.
       const address = activeMqReplies.addressOf(replyTo);
+      // Without an address, no reply can reach a temporary destination of Lockstep, so consumers get no `reply-to`.
       return address !== null || isLockstepTemporary(replyTo) ? saveReplyTo(replyTo, address) : null;
     },
   };
@@ -96,7 +100,10 @@ function createTranslator({ clock, random, mayReach, activeMqReplies }: Translat
   };
 }
 
-/** Finds out whether the message may have lost its body, and makes the digests that complete its id. */
+/**
+ * Finds out whether the message may have lost its body. It also makes the digests by which the bridge tells a repeated
+ * delivery from another message with the same id.
+ */
 function inspect(frame: Frame, content: RelayedContent): FetchedContent {
   // ActiveMQ gives only a bytes message a `content-length`.
   const lacksBody = frame.body.length === 0 && !frame.hasContentLength;
@@ -107,6 +114,7 @@ function inspect(frame: Frame, content: RelayedContent): FetchedContent {
     digest: fetchedDuplicateKey(frame, content.headerBlock),
     lacksBody,
     isBodyUnknown,
+    // ActiveMQ adds this header when it copies a message to another destination.
     isCopy: frame.header('original-destination') !== undefined,
   };
 }

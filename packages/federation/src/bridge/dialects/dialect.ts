@@ -2,6 +2,8 @@
  * What differs between the products that a bridge can reach. STOMP defines the frames, but leaves addresses, durable
  * subscriptions, redeliveries and the meaning of errors to each broker. There are three dialects: `activeMq`,
  * `rabbitMq` and `plainStomp`. Only `chooseDialect` knows which product has answered. All other code asks the dialect.
+ *
+ * The *bridge* translates between a link and plain STOMP. In this file, "the broker" is the other product.
  */
 import type { ClientConnection, HeaderList } from '@lockstep/client/connection';
 import type { Clock, Random } from '@lockstep/kernel';
@@ -38,7 +40,10 @@ export interface Dialect {
    * accepts only one ACK for all of them.
    */
   readonly acceptsOneAckForCopies: boolean;
-  /** The broker ends the connection of a subscription that `converts` when it cannot convert a message. */
+  /**
+   * A subscription can ask for map and object messages as JSON. The broker ends the connection if it cannot convert
+   * one.
+   */
   readonly closesAtUnconvertible: boolean;
   /** An ERROR names the receipt of the frame that has caused it. */
   readonly namesReceiptInErrors: boolean;
@@ -47,18 +52,24 @@ export interface Dialect {
   replyPatternOf(link: string): string | null;
   /** Whether a message with this id can be told from all other messages, even from those with the same content. */
   isUniqueId(id: string): boolean;
-  /** Whether a subscription to the pattern can get messages of this destination. If not, the sender has replaced it. */
+  /**
+   * Whether a subscription to the pattern can get messages of this destination. If not, the `destination` header of
+   * such a MESSAGE is false: a property of the sender has overwritten it.
+   */
   mayComeFrom(pattern: string, destination: string): boolean;
   /**
-   * Whether a durable subscription counts as refused if its connection has failed with the fault `destination` and this
-   * reason. An ordinary subscription then serves its topic.
+   * The connection of a durable subscription has failed with the fault `destination` and this reason. Returns true if
+   * the bridge should give that subscription up as refused, and use a non-durable one for the topic.
    */
   isDurableRefusal(reason: string): boolean;
   /** Whether the ERROR says that the destination of a reply is gone. The connection then continues. */
   isRequesterGone(error: Frame): boolean;
   /** The headers that name a durable subscription in SUBSCRIBE, and delete it in UNSUBSCRIBE. */
   durableHeaders(name: string): HeaderList;
-  /** Writes the frames that must precede the UNSUBSCRIBE which deletes the subscription. Its id is the name. */
+  /**
+   * Writes the frames that must precede the UNSUBSCRIBE which deletes the subscription. That UNSUBSCRIBE has the
+   * subscription's name as its `id`.
+   */
   prepareDeletion(client: ClientConnection, subscription: DurableSubscription): void;
   /** Call it once for each connection. */
   createTranslator(ports: TranslatorPorts): Translator;
@@ -99,9 +110,12 @@ export interface TranslatorPorts {
   readonly random: Random;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
-  /** Whether to believe that a fetched dead letter was first sent to this destination. */
+  /**
+   * Whether the link may bring messages to the destination. A fetched dead letter's claim to come from a destination is
+   * believed only then.
+   */
   readonly mayReach: (destination: string) => boolean;
-  /** The state that two of the dialects keep beyond one connection. It does nothing unless its dialect calls it. */
+  /** The state that outlasts a connection. Only `rabbitMq` uses the first field, and only `activeMq` the second. */
   readonly rabbitQueues: RabbitQueues;
   readonly activeMqReplies: ActiveMqReplies;
 }

@@ -45,7 +45,10 @@ export const replyToSearch: HeaderSearch = new HeaderSearch('reply-to');
  * broker.
  */
 export const savedReplyToHeader = 'lockstep-reply-to';
-/** Repeats the `reply-to` that the link has put in place of the saved one. Any other value is a later sender's own. */
+/**
+ * Repeats the `reply-to` that the link has put in place of the saved one. If a returning message has another
+ * `reply-to`, a client at the other broker has set it, and the saved value is not restored.
+ */
 export const replyAddressHeader = 'lockstep-reply-address';
 /**
  * Preserves an `original-destination` that the sender has set itself. If the header kept its name and the message came

@@ -13,7 +13,7 @@ export const plainStomp: Dialect = {
   prefersTransactions: false,
   // A broker without selectors ignores the header.
   hasSelectors: true,
-  // STOMP has no common form for them.
+  // STOMP defines no headers for durable subscriptions.
   hasDurableSubscriptions: false,
   returnsOnUnsubscribe: false,
   mayLimitDeliveries: true,
@@ -27,8 +27,8 @@ export const plainStomp: Dialect = {
   mayComeFrom: () => true,
   isDurableRefusal: () => false,
   isRequesterGone: () => false,
-  // Only for deleting a subscription that the link has made at another address, or before its settings changed. The
-  // broker may be an ActiveMQ that does not name itself.
+  // This dialect makes no durable subscriptions, but may have to delete one that the link has made at another address,
+  // or with earlier settings. The broker may then be an ActiveMQ that does not name itself, so its header is used.
   durableHeaders: (name) => [['activemq.subscriptionName', name]],
   prepareDeletion() {},
   createTranslator,
@@ -48,6 +48,7 @@ function createTranslator({ clock, mayReach }: TranslatorPorts): Translator {
     addressOf: (destination) => destination,
     prepareSend: () => true,
     send: (client, message, head) => sendMessage(client, message, head, sending),
+    // Digests only help to recognize repeated messages, which needs stable ids.
     read: (frame) => ({ content: readMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
     learnFromError: () => 'unknown',
   };

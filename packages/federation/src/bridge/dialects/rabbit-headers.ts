@@ -49,10 +49,16 @@ function readTimestampMs(frame: Frame): number {
 }
 
 /**
- * RabbitMQ's `expiration` is the whole lifetime, however long the message has waited, so it does not tell when the
- * message expires. The candidates for that time are, in this order: `lockstep-expires`, which a message from Lockstep
- * has, and the lifetime added to `timestamp_in_ms` or to `timestamp`. RabbitMQ delivers no expired message, so a
- * candidate in the past is wrong, and is skipped. Without a valid candidate, the lifetime starts anew.
+ * Returns when the message expires; 0: never. RabbitMQ's `expiration` is the whole lifetime, however long the message
+ * has waited, so the time of expiry must come from other headers. The candidates are, in this order:
+ *
+ * 1. `lockstep-expires`, which a message from Lockstep has.
+ * 2. `timestamp_in_ms` plus the lifetime.
+ * 3. `timestamp` plus the lifetime.
+ *
+ * RabbitMQ delivers no expired message, so a candidate in the past is wrong, and is skipped. That also skips an absent
+ * header, which is read as 0. The result is at most one whole lifetime from now, and is exactly that without a valid
+ * candidate.
  */
 function readExpiryMs(frame: Frame, nowMs: number): number {
   const lifetimeMs = numberIn(frame, 'expiration');

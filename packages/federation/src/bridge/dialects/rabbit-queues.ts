@@ -39,7 +39,9 @@ export function replyQueuesOf(link: string): string {
  *   `hub`, the queue `/queue/reply-queue.hub.N` stands for it here.
  */
 export class RabbitQueues {
-  /** When RabbitMQ said that a queue exists with other arguments, by its name there. */
+  /**
+   * The *predeclared* queues, which exist with other arguments: when RabbitMQ reported that, by the queue's bare name.
+   */
   readonly #predeclared = new Map<string, number>();
   /** `replyQueuesOf` without its final `>`, the wildcard for the rest of a name. */
   readonly #replyPrefix: string;
@@ -54,6 +56,8 @@ export class RabbitQueues {
    */
   addressOf(destination: string, nowMs: number): string {
     const address = this.#toAddress(destination);
+    // RabbitMQ's errors name a queue without escapes, so `fromRabbitAddress` turns `%2F` back into a slash. The test
+    // uses `address`, and not `destination`, because a reply queue is a named queue here but not at RabbitMQ.
     const isKnown = isNamedQueue(address) && this.#isPredeclared(bareName(fromRabbitAddress(address)), nowMs);
     return isKnown ? declaredQueueAddress(destination) : address;
   }
@@ -68,27 +72,30 @@ export class RabbitQueues {
   }
 
   /**
-   * RabbitMQ's `reply-to` as a destination of this broker. `listed`: the destinations that the link's configuration
-   * names. AMQP clients name a reply queue that often lives no longer than their connection, so the configuration can't
-   * list it. Such a queue gets a name here that leads replies to the link, whichever node is the master by then.
+   * RabbitMQ's `reply-to` as a destination of this broker. `configured`: the destinations that the link's configuration
+   * names.
    *
-   * The cases, in order: a listed destination stays as it is, another address that is not a reply queue is translated,
-   * a reply queue with the name of a listed queue becomes that queue, and any other gets `#replyPrefix`.
+   * A reply queue often lives no longer than its client's connection, so the configuration can't name it. Its name here
+   * encodes both the link and RabbitMQ's queue, as in `/queue/reply-queue.hub.N`. Any later master can therefore route
+   * a reply by that name alone.
    */
-  localReplyTo(replyTo: string, listed: readonly string[]): string {
-    if (listed.includes(replyTo)) return replyTo;
+  localReplyTo(replyTo: string, configured: readonly string[]): string {
+    if (configured.includes(replyTo)) return replyTo;
     const name = parseReplyQueueAddress(replyTo);
     if (name === null) return fromRabbitAddress(replyTo);
-    if (listed.includes(queueNamed(name))) return queueNamed(name);
+    // A client may await its replies in a queue that the link already serves under its ordinary name.
+    if (configured.includes(queueNamed(name))) return queueNamed(name);
     // These characters would make the name a list, a pattern or one with options.
     const escaped = name.replaceAll(/[%,*>#? ]/g, (found) => `%${found.codePointAt(0)!.toString(16).toUpperCase()}`);
     return `${this.#replyPrefix}${escaped}`;
   }
 
   /**
-   * Learns from the text of an ERROR, and returns what it is about. `address`: the queue exists with other arguments,
-   * and `addressOf` now has an address that works. `destination`: it names the destination. `unknown`: a message may be
-   * the cause.
+   * Learns from the text of an ERROR, and returns its cause:
+   *
+   * - `address`: only the form of the address was wrong. `addressOf` now returns a form that works.
+   * - `destination`: the queue, exchange or topic itself can't be used, for example because it is missing.
+   * - `unknown`: the text names no destination, so a message may be the cause.
    */
   learnFromError(error: string, nowMs: number): 'address' | 'destination' | 'unknown' {
     const [, existing] = conflictPattern.exec(error) ?? [];
@@ -104,7 +111,8 @@ export class RabbitQueues {
   }
 
   #isPredeclared(name: string, nowMs: number): boolean {
-    return nowMs - (this.#predeclared.get(name) ?? -Infinity) < predeclaredMs;
+    const reportedMs = this.#predeclared.get(name);
+    return reportedMs !== undefined && nowMs - reportedMs < predeclaredMs;
   }
 
   /** For a reply queue, this reverses `localReplyTo`. All characters that it escapes have codes from %20 to %3F. */

@@ -28,11 +28,11 @@ export const rabbitMq: Dialect = {
   replyPatternOf: replyQueuesOf,
   isUniqueId: () => false,
   mayComeFrom: () => true,
-  // An ordinary subscription would need a connection of its own, too.
+  // Falling back to a non-durable subscription would gain nothing, because it needs a connection of its own too.
   isDurableRefusal: () => false,
   isRequesterGone: () => false,
   durableHeaders,
-  // RabbitMQ deletes only a subscription of the same connection.
+  // RabbitMQ deletes a durable subscription only if this connection has subscribed to it.
   prepareDeletion(client, { name, topic }) {
     client.write('SUBSCRIBE', [
       ['id', name],
@@ -45,7 +45,10 @@ export const rabbitMq: Dialect = {
   createTranslator,
 };
 
-/** The name of the queue begins like those that RabbitMQ chooses itself, to match the same permissions. */
+/**
+ * RabbitMQ keeps a durable subscription in a queue. Its name begins like the names that RabbitMQ chooses itself, so
+ * that the same permissions apply.
+ */
 function durableHeaders(name: string): HeaderList {
   return [
     ['durable', 'true'],
@@ -78,6 +81,7 @@ function createTranslator({ clock, listed, mayReach, rabbitQueues }: TranslatorP
     addressOf: (destination) => addresses.getOrInsertComputed(destination, findAddress),
     prepareSend: () => true,
     send: (client, message, head) => sendMessage(client, message, head, sending),
+    // Digests only help to recognize repeated messages, which needs stable ids.
     read: (frame) => ({ content: readMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
     learnFromError: (reason) => rabbitQueues.learnFromError(reason, clock.monotonicMs()),
   };

@@ -35,8 +35,9 @@ export interface Reading {
   /** Translates a `reply-to` of the other broker to a destination here. */
   readonly localReplyTo: (replyTo: string) => string;
   /**
-   * Whether the link may bring messages to a destination. A sender at the other broker can claim any origin for a dead
-   * letter, and a retry would move the message to that origin.
+   * Whether the link may bring messages to a destination. A sender at the other broker can claim any
+   * `original-destination` for a dead letter, and an operator's retry would move the message there. So the claim counts
+   * only for such a destination.
    */
   readonly mayReach: (destination: string) => boolean;
 }
@@ -47,16 +48,17 @@ export interface Reading {
  */
 export function readMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
   const claimed = readDeadLetter(frame);
-  const isRejected = claimed !== null && !reading.mayReach(claimed.originalDestination);
-  // An origin that the link rejects stays as an ordinary header.
-  const origin = isRejected ? claimed.originalDestination : frame.header(savedOriginHeader);
+  const isDisbelieved = claimed !== null && !reading.mayReach(claimed.originalDestination);
+  // A disbelieved claim stays as an ordinary header. Otherwise the header is the one that `sendMessage` has saved, if
+  // any.
+  const origin = isDisbelieved ? claimed.originalDestination : frame.header(savedOriginHeader);
   return {
     timestampMs: reading.rules.readTimestampMs(frame) || nowMs,
     envelope: envelopeOfVersion(frame.version, frame.hasContentLength),
     headerBlock: restoreHeaders(frame, reading, origin),
     body: frame.body,
     attributes: readAttributes(frame, reading.rules, nowMs),
-    deadLetter: isRejected ? null : claimed,
+    deadLetter: isDisbelieved ? null : claimed,
     redelivered: frame.header('redelivered') === 'true',
   };
 }
@@ -65,8 +67,8 @@ export function readMessage(frame: Frame, reading: Reading, nowMs: number): Rela
 function restoreHeaders(frame: Frame, { rules, localReplyTo }: Reading, origin: string | undefined): Uint8Array {
   const { version } = frame;
   let block = stripHeaders(frame, NOT_RELAYED);
-  // The mark `x-lockstep-route:withheld` is kept without a check. It only keeps the message from some subscribers, so a
-  // sender at the other broker gains nothing by forging it.
+  // `stripHeaders` has removed `x-lockstep-route:withheld`, and it is put back without a check. That header only keeps
+  // the message from some subscribers, so a sender at the other broker gains nothing by forging it.
   if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
   // ActiveMQ copies the `transformation` of the link's SUBSCRIBE into the messages that it has not converted. That
   // header is not the sender's, so it is removed.
@@ -77,10 +79,12 @@ function restoreHeaders(frame: Frame, { rules, localReplyTo }: Reading, origin: 
   };
   add('original-destination', origin);
 
-  const written = frame.header('reply-to');
-  const isSaved = written === undefined || written === frame.header(replyAddressHeader);
-  const replyTo = isSaved ? frame.header(savedReplyToHeader) : localReplyTo(written);
-  if (replyTo !== written) {
+  // A link may have removed or replaced the `reply-to` on the way to the other broker, and saved the original. The
+  // original is restored, unless a client there has set a `reply-to` of its own.
+  const received = frame.header('reply-to');
+  const usesSaved = received === undefined || received === frame.header(replyAddressHeader);
+  const replyTo = usesSaved ? frame.header(savedReplyToHeader) : localReplyTo(received);
+  if (replyTo !== received) {
     block = removeAll(replyToSearch, block, version);
     add('reply-to', replyTo);
   }

@@ -38,8 +38,8 @@ export function replyToOf({ headerBlock, envelope }: RelayedContent): string | n
 }
 
 /**
- * Whether the name is a temporary destination of a Lockstep broker. ActiveMQ's have the same prefixes, but only those
- * have colons in their names.
+ * Whether the name is a temporary destination of a Lockstep broker. ActiveMQ's temporary destinations have the same
+ * prefixes, but their names contain colons, which the pattern rejects.
  */
 export function isLockstepTemporary(name: string): boolean {
   return isTemporary(name) && /^[\w.-]+$/.test(bareName(name));
