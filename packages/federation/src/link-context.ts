@@ -83,12 +83,12 @@ export function createLinkContext(local: LocalBroker, self: LinkedBroker, option
     now: () => local.now(),
   });
   // The synchronizer asks these questions before it ends an interest. `isCutOff`: the broker is reached, but the links'
-  // filters stop the topic on every way to it. `isKept`: the interest is of a former cluster with that broker's id,
-  // whose messages are kept.
+  // filters stop the topic on every way to it. `isOfFormerCluster`: the interest is of a former cluster with that
+  // broker's id, whose messages are kept.
   const interests = new InterestSynchronizer(demand, local.state.interests.groups(), holdMs, local.now(), {
     hasFilters: (host) => local.forwards.networkLinks.hasFilters(host),
     isCutOff: (interest) => isCutOff(local.forwards, demand, interest),
-    isKept: (interest) => isKeptInterest(local.forwards, interest),
+    isOfFormerCluster: (interest) => isKeptInterest(local.forwards, interest),
     isAnnouncing: (broker, host) => isAnnouncing(links.values(), demand, broker, host),
   });
   return {

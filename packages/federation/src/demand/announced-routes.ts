@@ -23,22 +23,24 @@ export class AnnouncedRoutes {
   readonly #costs = new Map<string, RouteCost>();
 
   /**
-   * Returns the memory that the routes use now, and what an announcement over `link` would add. `links` is the number
-   * of open links to which this broker passes routes on. An announcement with `isComplete` replaces all routes of its
-   * link. Otherwise `set` adds or replaces routes, and `unset` removes them. `mayUse` says whether this broker would
-   * keep a route.
+   * Estimates the memory for routes, before an announcement over `link` is applied. The result has the bytes of:
    *
-   * The result is in bytes: `all` for the routes of all links, `own` for those of `link`, and `added` for the change,
-   * which can be negative. `RouteCost.add` counts a route in (1) or out (-1), and ignores undefined.
+   * - `all`: the present routes of all links.
+   * - `own`: the present routes of `link`.
+   * - `added`: the change that the announcement would make, which can be negative.
+   *
+   * `mayUse` says whether this broker would keep a route. A route also costs memory for each link to which it is passed
+   * on, and `relayingLinks` is the number of these links.
    */
   measure(
     link: string,
     { isComplete, brokers }: DemandAnnouncement,
     mayUse: (route: DemandRoute) => boolean,
-    links: number,
+    relayingLinks: number,
   ): DemandUsage {
     const change = new RouteCost();
     for (const { broker, set, unset } of brokers) {
+      // A complete announcement replaces all routes of the link, which the result subtracts at once (`own`).
       const known = isComplete ? undefined : this.#byBroker.get(broker)?.get(link);
       for (const destination of unset) change.add(known?.get(destination), -1);
       for (const route of set) {
@@ -47,9 +49,9 @@ export class AnnouncedRoutes {
       }
     }
     let all = 0;
-    for (const cost of this.#costs.values()) all += cost.bytesWith(links);
-    const own = this.#costs.get(link)?.bytesWith(links) ?? 0;
-    return { all, own, added: change.bytesWith(links) - (isComplete ? own : 0) };
+    for (const cost of this.#costs.values()) all += cost.bytesWith(relayingLinks);
+    const own = this.#costs.get(link)?.bytesWith(relayingLinks) ?? 0;
+    return { all, own, added: change.bytesWith(relayingLinks) - (isComplete ? own : 0) };
   }
 
   /** Drops all routes that were announced over that link. Returns their destinations by broker. */
@@ -65,7 +67,7 @@ export class AnnouncedRoutes {
     return removed;
   }
 
-  /** Applies an announcement. Routes that `mayUse` rejects are dropped. */
+  /** Removes the routes in `unset`, and adds or replaces those in `set`. Routes that `mayUse` rejects are dropped. */
   applyAnnouncement(
     link: string,
     { broker, set, unset }: BrokerAnnouncement,
@@ -136,8 +138,8 @@ export class AnnouncedRoutes {
 }
 
 /**
- * Negative: `left` is better. The later `since` wins, which orders the changes of the broker's demand. Then the shorter
- * path wins, and the link's name breaks a tie.
+ * Negative: `left` is better. `since` orders the changes of a broker's demand, and the later route wins. Then the
+ * shorter path wins, and the link's name breaks a tie.
  */
 function compareFound(left: FoundRoute, right: FoundRoute): number {
   const order = compareStamps(right.route.since, left.route.since) || comparePaths(left.route.path, right.route.path);

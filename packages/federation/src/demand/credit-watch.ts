@@ -8,7 +8,7 @@ import type { RemoteQueueDemand } from '../routing/remote-queue-demand.ts';
 import { isQueueDemand, isRouteAround } from './demand-route.ts';
 import type { NetworkDemand } from './network-demand.ts';
 
-/** Credit keys that are examined for a link in one turn. */
+/** The most credit keys that one turn of the event loop takes from each source of a link's `WatchedKeys`. */
 const examinedPerTurnMax = 500;
 
 /** The credit keys for which one link may have to grant credit. */
@@ -19,10 +19,10 @@ interface WatchedKeys {
   readonly changed: Set<string>;
   /** Credit keys that are examined in every turn, because no event announces their capacity. */
   readonly polled: Set<string>;
-  /** Credit keys whose capacity is used up. They wait for `markCapacity`. */
+  /** Credit keys whose credit may grow when messages leave the queue. They wait for `markCapacity`. */
   readonly busy: Set<string>;
-  /** After the link has connected: the search through all credit keys; null: it has ended. */
-  all: Iterator<string> | null;
+  /** After the link has connected, each key is examined once. This yields the remaining ones; null: none remain. */
+  firstScan: Iterator<string> | null;
   /** The last turn could not examine all credit keys that were due. */
   isBehind: boolean;
 }
@@ -45,8 +45,7 @@ export class CreditWatch {
   readonly #capacity: LocalCapacityTracker;
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
-  /** Tells whether a queue has messages that wait for a link to take them. */
-  readonly #blocked: Pick<RemoteQueueDemand, 'waitsForLink'>;
+  readonly #queueDemand: Pick<RemoteQueueDemand, 'waitsForLink'>;
   /** By link, for the links that are up. */
   readonly #watched = new Map<string, WatchedKeys>();
 
@@ -54,18 +53,24 @@ export class CreditWatch {
     capacity: LocalCapacityTracker,
     demand: NetworkDemand,
     router: MessageRouter,
-    blocked: Pick<RemoteQueueDemand, 'waitsForLink'>,
+    queueDemand: Pick<RemoteQueueDemand, 'waitsForLink'>,
   ) {
     this.#capacity = capacity;
     this.#demand = demand;
     this.#router = router;
-    this.#blocked = blocked;
+    this.#queueDemand = queueDemand;
   }
 
   /** Starts to watch the credit keys of a link that has connected. */
   open(link: string, host: string): void {
-    const all = this.#demand.destinationsFor(link);
-    this.#watched.set(link, { host, changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
+    this.#watched.set(link, {
+      host,
+      changed: new Set(),
+      polled: new Set(),
+      busy: new Set(),
+      firstScan: this.#demand.destinationsFor(link),
+      isBehind: false,
+    });
   }
 
   close(link: string): void {
@@ -110,40 +115,36 @@ export class CreditWatch {
   }
 
   /**
-   * Yields what this broker can accept over the link, for the credit keys that are due. `peer`: the link's other end.
-   * The link must be `open`. Each key has left the set that made it due, and then goes to one of these places:
-   *
-   * 1. To `polled`, if messages for it are not applied yet, or if it is a busy pattern.
-   * 2. To `busy`, if it is a busy queue.
-   * 3. Nowhere, if it is idle or has ended.
+   * Yields what this broker can accept over an open link, for the credit keys that are due in this turn. `peer`: the
+   * link's other end. Each of these keys then goes to `polled`, to `busy`, or to no set if it is idle or has ended.
    */
   *receiverCapacities(link: string, peer: string): Iterable<ReceiverCapacity> {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
     for (const creditKey of takeDue(watched)) {
-      // `freeCapacity` of `totalCapacity` is what local consumers can take now. `queueRoom` is what the queue's limits
-      // admit, and `transitRoom` the same for messages that only pass through. `arriving` messages are proposed to the
-      // log and not applied yet, and `waiting` ones are in the queue without a consumer.
       const { waiting, transitRoom, ...capacity } = this.#capacity.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueRoom } = capacity;
       let hasBacklog = false;
-      // Adds up what the other links could pass on. If the queue waits for such a link, its waiting messages count too.
-      const forwardable = this.#router.forwardableFor(creditKey, peer, (next) => {
-        if (!this.#blocked.waitsForLink(creditKey, next)) return null;
+      // What the other links could pass on. If the queue already waits for such a link, that link deducts the `waiting`
+      // messages. Null tells the router that the queue does not wait for the link.
+      const forwardable = this.#router.forwardableFor(creditKey, peer, (nextLink) => {
+        if (!this.#queueDemand.waitsForLink(creditKey, nextLink)) return null;
         hasBacklog = true;
         return waiting;
       });
+      // `freeCapacity` is what local consumers can take now, and `totalCapacity` what they could take when idle.
       const acceptable = freeCapacity + forwardable;
+      const areConsumersOverHalfFull = freeCapacity * 2 < totalCapacity;
+      // The queue's limits admit `queueRoom` more messages, and `transitRoom` more that only pass through.
+      const isLimited = queueRoom < acceptable || transitRoom < forwardable;
+      // In each of these cases, the credit may grow when messages leave the queue.
+      const mayGrow = acceptable === 0 || areConsumersOverHalfFull || isLimited || hasBacklog;
       // The link closes the credit of a key that has ended: the neighbour is not told of it, or nobody wants it.
       const isEnded = !this.#mayAnnounce(link, creditKey) || (acceptable === 0 && !this.#isWanted(creditKey, peer));
-      // The queue's limits hold credit back until some of its messages are gone.
-      const isLimited = queueRoom < acceptable || transitRoom < forwardable;
-      // The credit of a busy key may grow when messages leave the queue, so the key must be examined again. A key is
-      // busy if it can accept nothing, if its consumers are more than half full, or if limits or a backlog hold it
-      // back.
-      const isBusy = !isEnded && (acceptable === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
+      const isBusy = mayGrow && !isEnded;
       busy.delete(creditKey);
-      // `markCapacity` names only queues, so a busy pattern must be polled.
+      // No event tells when the `arriving` messages, which are proposed to the log, have been applied. Nor is there an
+      // event for a busy pattern, because `markCapacity` names only queues.
       if (arriving > 0 || (isBusy && hasWildcard(creditKey))) polled.add(creditKey);
       else if (isBusy) busy.add(creditKey);
       yield { creditKey, ...capacity, forwardable: Math.min(forwardable, transitRoom), isEnded };
@@ -160,9 +161,9 @@ export class CreditWatch {
 /** Removes the credit keys for this turn from the sets, and returns them. */
 function takeDue(watched: WatchedKeys): ReadonlySet<string> {
   const { host, changed, polled, busy } = watched;
-  for (let i = 0; i < examinedPerTurnMax && watched.all !== null; i++) {
-    const next = watched.all.next();
-    if (next.done === true) watched.all = null;
+  for (let i = 0; i < examinedPerTurnMax && watched.firstScan !== null; i++) {
+    const next = watched.firstScan.next();
+    if (next.done === true) watched.firstScan = null;
     else if (isQueueDemand(next.value) && hostOf(next.value) === host) changed.add(next.value);
   }
   const due = new Set<string>();
@@ -177,6 +178,6 @@ function takeDue(watched: WatchedKeys): ReadonlySet<string> {
   take(polled, examinedPerTurnMax);
   // No event tells that an operator has raised a queue's limit, so each turn also examines one busy credit key.
   take(busy, 1);
-  watched.isBehind = watched.all !== null || changed.size > 0;
+  watched.isBehind = watched.firstScan !== null || changed.size > 0;
   return due;
 }

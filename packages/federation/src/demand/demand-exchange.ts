@@ -12,29 +12,24 @@ import { completesDemand, isCollecting, isPresence, isQueueDemand } from './dema
 import type { DemandAnnouncement } from './demand-route.ts';
 
 /**
- * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
+ * Connects `NetworkDemand`, which knows what all brokers want (their *demand*), to the rest of this broker:
  *
  *   local clients    ->  `beginTurn`      ->  `NetworkDemand`      ->  announcements to neighbours
- *   announcements    ->  `NetworkDemand`  ->  `applyRemoteDemand`  ->  topics: interests in the log
+ *   announcements    ->  `NetworkDemand`  ->  `applyRemoteDemand`  ->  topics: the log
  *                                                                      queues: the dispatcher
  *
- * *Demand* says that a broker wants a destination, and *credit* how many queue messages it allows a link to send. An
- * *interest* is demand for a topic that the log keeps while the link is down. A broker's *general route*, or
- * *presence*, ends its announcement, and lists its links.
+ * For example, Lyon announces /topic/news and /queue/jobs:
  *
- * For example, Lyon announces /topic/news and /queue/jobs. The first becomes an entry of the log, from which on the
- * topic's messages are kept for Lyon. The second gives the queue a consumer that stands for the link.
+ * - The demand for the topic becomes an *interest*, an entry of the log. From that entry on, the topic's messages are
+ *   kept for Lyon, even while the link is down.
+ * - The queue gets a consumer that stands for the link. `local.binder` keeps such consumers, and updates them after
+ *   `handleDemandChange`.
  *
- * The *dispatcher* gives the messages of queues to their consumers. `local.binder` keeps its consumers that stand for
- * links, and `handleDemandChange` makes it look again at those of some queues. `creditWatch` notes the queues for which
- * a link may have to grant credit.
+ * Each turn of the event loop begins with the *flush*, in which the dispatcher gives queue messages to consumers. The
+ * caller then calls `beginTurn`, `applyRemoteDemand` and `useNewCredit`.
  *
- * `proposals` is the line in which the links' entries wait for the log, including those that store received messages.
- * `add` runs its callback at once if nothing waits. If something does, or the log refuses the entry, the callback runs
- * in later turns until the log accepts it. No callback overtakes an earlier one.
- *
- * Invariant: an announcement's interests enter `proposals`, and so the log, before the link's next message. A reply to
- * that message therefore finds its subscriber.
+ * Invariant: an announcement's interests enter the log before the link's next message, so a reply to that message finds
+ * its subscriber. Both go through `proposals`, which passes entries to the log strictly in order.
  */
 export class DemandExchange {
   readonly #context: LinkContext;
@@ -51,20 +46,16 @@ export class DemandExchange {
   }
 
   /**
-   * The dispatcher may have messages for links, so another *turn* of the event loop is due at once. In each turn, the
-   * dispatcher runs first (the *flush*). The caller then calls `beginTurn`, `applyRemoteDemand` and `useNewCredit`.
-   *
-   * `useNewCredit` sets the flag if the binder still has a `handleDemandChange` to process. So a change needs no flag
-   * of its own if it happens earlier in the turn, or on a received message, which a turn follows anyway. Setting the
-   * flag as well is harmless, and costs at most one turn.
+   * True if the dispatcher may have messages for links, so that another turn must follow at once. A call of
+   * `binder.handleDemandChange` need not set the flag, because `useNewCredit` sets it while the binder has such work.
    */
   get isFlushDue(): boolean {
     return this.#isFlushDue;
   }
 
   /**
-   * Sets all known local demand, before the first link announces any. The announcements lack their last part until
-   * `#complete`. The demand includes the replies to this broker's temporary destinations (`wantReplies`).
+   * Sets all known local demand, before the first link announces any. That includes the replies to this broker's
+   * temporary destinations. The announcements do not claim to be complete until `#complete`.
    */
   start(): void {
     const { demand } = this.#context;
@@ -74,13 +65,13 @@ export class DemandExchange {
   }
 
   /**
-   * Lets the announcements have their last part. Call it once all nodes have reported their demand or were given up,
-   * and `interests` has read all interests of the log (`hasCopiedAll`).
+   * Lets the announcements say that they have named all demand. Call it once all nodes have reported their demand or
+   * were given up, and `interests` has read all interests of the log.
    */
   #complete(): void {
     const { local, demand } = this.#context;
-    // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
-    // of that from the previous master.
+    // The log lists the topics whose durable subscriptions have ended. This master announces these ends again, for the
+    // brokers that were away when the previous master did.
     for (const topic of [...local.state.endedTopics.keys()].filter(isTopic)) {
       if (local.demand.demandFor(topic) === null) demand.own.endDemand(topic);
     }
@@ -89,7 +80,7 @@ export class DemandExchange {
 
   /**
    * Sets what this broker announces about itself in the link's virtual host: that it wants replies, and where its links
-   * lead (`exitsIn`). `start` has asked for the replies in the default host.
+   * lead. For the default host, `start` has already asked for the replies.
    */
   handleLinkAdded(link: BrokerLink): void {
     const { local, demand } = this.#context;
@@ -107,15 +98,15 @@ export class DemandExchange {
     if (statics.length === 0) return;
     const { host } = filter;
     const destinations = statics.map((name) => {
-      // A bare `>` has no kind that could carry the mark of a virtual host.
-      const markable = name === '>' && host !== defaultHost ? allQueues : name;
-      return inHost(host, markable);
+      // `inHost` needs a name with a prefix such as /queue/, which the pattern `>` lacks.
+      const prefixed = name === '>' && host !== defaultHost ? allQueues : name;
+      return inHost(host, prefixed);
     });
     this.#context.local.binder.handleDemandChange(destinations);
     this.#isFlushDue = true;
   }
 
-  /** Names this broker's links in its general routes, so that other brokers know the ways around a filter. */
+  /** Announces where this broker's links lead, so that other brokers know the ways around a link's filter. */
   announceLinks(): void {
     const { local, demand, linkOptions } = this.#context;
     const hosts = new Set([...linkOptions.values()].map(({ filter }) => filter.host));
@@ -125,15 +116,16 @@ export class DemandExchange {
   /** Call it after the link itself has handled the message. */
   handleReceived(link: string, message: LinkMessage<ForwardedMessage>): void {
     const { local, creditWatch } = this.#context;
-    // These two carry a stored and a non-stored message, which may have used credit.
+    // `handOver` carries a stored message, and `pass` a non-stored one. A queue's message uses *credit*, this broker's
+    // permission to send, so `creditWatch` must check whether more credit can be granted.
     if (message.type === 'handOver' || message.type === 'pass') {
       if (message.creditKey !== null) creditWatch.markReceived(link, message.creditKey);
     } else if (message.type === 'demand') {
       this.#handleAnnouncement(link, message.announcement);
     } else if (message.type === 'hello') {
-      // `formerClaims` has pairs of a queue and a *claim*, the rank of this broker's exclusive consumer among those of
-      // other brokers. The neighbour remembers them from the last connection, because a new master here does not. The
-      // link has just restored them, so another consumer of these queues may be the exclusive one now.
+      // A *claim* ranks this broker's exclusive consumer of a queue among those of other brokers. A new master does not
+      // know the claims of the previous master, so the neighbour reports them. The link has just restored these claims,
+      // which may change the exclusive consumer of their queues.
       const claimed = message.formerClaims?.queues.map(([queue]) => queue) ?? [];
       local.binder.handleDemandChange(claimed);
     }
@@ -141,15 +133,15 @@ export class DemandExchange {
 
   #handleAnnouncement(link: string, announcement: DemandAnnouncement): void {
     const { local, demand, links } = this.#context;
-    const hasGeneralRoutes = noteAnnouncedLinks(local.forwards, demand, links.get(link)!, announcement);
-    if (hasGeneralRoutes) this.announceLinks();
+    const hasNotedLinks = noteAnnouncedLinks(local.forwards, demand, links.get(link)!, announcement);
+    if (hasNotedLinks) this.announceLinks();
     // The announcement is applied now, and not at the end of the turn, for three reasons:
     //
     // - Its interests must enter the log after the links that were just noted, and before the link's next message.
     // - If this announcement reports that some demand has ended, the next one may remove the route that says so.
     // - The memory check of the next announcement must count the interests of this one.
     this.applyRemoteDemand();
-    // After a change of master, a queue may wait for the link that had its exclusive consumer or one of its groups.
+    // After a change of master, a queue may wait for the link that had its exclusive consumer or a message group.
     // That wait ends when all demand behind the link is known.
     if (completesDemand(announcement)) local.binder.handleLinkUp(link);
   }
@@ -172,8 +164,8 @@ export class DemandExchange {
       creditWatch.markLocalChange(destination);
       // The queue's exclusive consumer may have moved between a local client and a link.
       const hasOtherClaim = want?.exclusive !== before?.exclusive;
-      // Or this broker has begun or ceased to *collect* a queue that others collect too. Such a queue gets its own
-      // copies of the messages of some topics, and so does not want those of another broker.
+      // A queue that is bound to topics *collects* its own copies of their messages. If another broker collects this
+      // queue, it depends on the local queue whether the link to that broker may take messages.
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
       if (hasOtherClaim || hasCollectors) local.binder.handleDemandChange([destination]);
     }
@@ -188,8 +180,8 @@ export class DemandExchange {
 
     // Topic messages that a link has passed over in a forward queue may have a route over that link now.
     this.#topics.handleDemandChanges(demanded);
-    // The interests of a broker that has returned without its data are kept unchanged for a while. `released` has those
-    // for which that has just ended.
+    // If a broker has returned without its data, `replaced` freezes the interests of its former cluster. `released` has
+    // the interests that have just stopped being frozen.
     const released = replaced.update(demanded, local.now());
     const changes = interests.applyChanges(local.now(), released.length === 0 ? demanded : [...demanded, ...released]);
     if (changes.length > 0) proposals.add(() => local.propose({ type: 'interests', changes }));
@@ -197,7 +189,7 @@ export class DemandExchange {
 
     const queues = new Set<string>();
     for (const { destination, broker } of demanded) {
-      // A general route has come or gone, which may end or begin an outage of that broker.
+      // The route to the broker itself has come or gone, which may end or begin an outage of that broker.
       if (isPresence(destination)) this.#outages.update(broker, hostOf(destination));
       if (isQueueDemand(destination)) queues.add(destination);
     }
@@ -208,9 +200,8 @@ export class DemandExchange {
   }
 
   /**
-   * Lets the dispatcher use the credit that links have received, and the other links pass it on. A link reports the
-   * credit keys (queues or patterns) that it can send again, and `remoteDemand` turns them into the queues that have
-   * waited for that link.
+   * Lets the dispatcher use the credit that links have received, and lets the other links grant more in turn. Credit is
+   * counted for a `creditKey`, a queue or pattern. `remoteDemand` finds the queues that have waited for that key.
    */
   useNewCredit(): void {
     const { local, links, remoteDemand, creditWatch } = this.#context;

@@ -3,8 +3,7 @@
  * makes elsewhere, so it closes a link whose announcement would not fit.
  *
  * Demand is kept in two forms: as a *route*, in the master's memory while the link is up, and for a topic also as an
- * *interest* in the replicated state. For example, 100 MB are allowed, and the other links use 50 MB. The demand behind
- * one more link may then take 40 MB.
+ * *interest* in the replicated state.
  */
 import { patternBytesOf } from '@lockstep/core';
 import { isTopic } from '@lockstep/kernel';
@@ -13,7 +12,7 @@ import type { DemandRoute } from './demand-route.ts';
 
 /**
  * The demand behind one link may take this part of the memory that the other links leave, so that a new link still
- * fits.
+ * fits. For example, 100 MB are allowed, and the other links use 50 MB. The link may then take 40 MB.
  */
 const linkShare = 0.8;
 
@@ -81,7 +80,10 @@ export function fitsDemand(bytesMax: number, ...parts: readonly DemandUsage[]): 
 const comma = 0x2c;
 const parsedValueBytes = 48;
 
-/** Whether parsing that JSON, in which a comma follows most values, takes more memory than `bytesMax`. */
+/**
+ * Whether parsing that JSON would take more memory than `bytesMax`. The commas give an estimate of the number of
+ * values. They are not counted if the JSON would fit even with one value for each byte.
+ */
 export function exceedsWhenParsed(json: Uint8Array, bytesMax: number): boolean {
   const bytesWith = (values: number): number => 2 * json.length + parsedValueBytes * values;
   if (bytesWith(json.length) <= bytesMax) return false;

@@ -51,8 +51,10 @@ export function crossesLink(destination: string, filter: LinkFilter): boolean {
 export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
    * Only in a general route: the filters of the links that the route has passed. A *filter* limits the destinations
-   * that may use a link. If a topic passes them all, and the broker has not announced durable demand for it before this
-   * route, the broker does not want that topic any more. Absent: a broker of version 0.5.0 or older is on the way.
+   * that may use a link. Absent: a broker of version 0.5.0 or older is on the way.
+   *
+   * The receiver needs them to interpret a topic that was not announced. If the topic passes all these filters, the
+   * broker does not want it. Otherwise a filter may have stopped the announcement.
    */
   readonly filters?: readonly LinkFilterOptions[];
   /**
@@ -96,7 +98,8 @@ export interface DemandRoute {
   readonly want: BrokerDemand | null;
   /**
    * The *stamp* [incarnation, mastership, change]: when the demand began or ended. Stamps are compared from left to
-   * right, and the later one wins. `mastership` rises with each master of the broker, and `change` under one master.
+   * right, and the later one wins. `incarnation` rises when the broker loses data, `mastership` with each new master,
+   * and `change` with each change under one master.
    */
   readonly since: DemandStamp;
   /**
@@ -118,11 +121,11 @@ export function isRouteAround(path: readonly string[], broker: string): boolean 
 const storedChange = 0;
 
 /**
- * Returns a *stored route* (ADR 0045). For example, Lyon has a durable subscription to a topic, and its link is down,
- * so its route is gone. Paris still has that *interest* in its log. It announces the interest as a stored route, so
- * that a new neighbour keeps its messages for Lyon too.
+ * Returns a *stored route*, which passes on the durable demand of a broker that is away (ADR 0045). For example, Lyon
+ * has a durable subscription to a topic, and its link is down, so its route is gone. Paris still has the demand in its
+ * log, as an *interest*. Paris announces a stored route, so that a new neighbour keeps its messages for Lyon too.
  *
- * The stamp is that of the interest with `storedChange`, so any real route of the same mastership replaces this one.
+ * The route gets the interest's stamp with the change 0, so any real route of the same mastership is newer.
  */
 export function toStoredRoute({ destination, broker, since, via = [] }: RemoteInterest): DemandRoute {
   const [incarnation, mastership] = since;

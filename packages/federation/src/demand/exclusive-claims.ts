@@ -5,6 +5,9 @@ import type { FoundRoute } from './best-routes.ts';
 import type { BrokerDemand, DemandRoute, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 import type { OwnRoutes } from './own-routes.ts';
 
+/** As the time of a claim, it ranks before all later claims of the same priority. */
+const earliestMs = 0;
+
 /** The part of `NetworkDemand` that holds the claims. */
 interface ClaimedDemand {
   readonly options: { readonly broker: string };
@@ -27,11 +30,10 @@ interface ClaimedDemand {
 export class ExclusiveClaims {
   readonly #demand: ClaimedDemand;
   /**
-   * After a change of master: the queues whose consumers may be at a node that has not *attached* yet, and so has not
-   * reported its consumers. Each has this broker's exclusive claim under the previous master, if a neighbour has
-   * reported it.
+   * After a change of master: the queues whose consumers may be at a node that has not reported to this master yet. The
+   * value is this broker's claim under the previous master; null: no neighbour has reported such a claim.
    */
-  readonly #waiting = new Map<string, ExclusiveClaim | null>();
+  readonly #awaitingNode = new Map<string, ExclusiveClaim | null>();
 
   constructor(demand: ClaimedDemand) {
     this.#demand = demand;
@@ -39,21 +41,23 @@ export class ExclusiveClaims {
 
   /**
    * Turns the demand of local clients into the demand that is announced, with a claim if they include an exclusive
-   * consumer. A new claim ranks after all known claims of its priority, whatever the clocks say. But the claim of a
-   * consumer that already holds messages ranks first, because that consumer was exclusive under the previous master.
+   * consumer. Null: there is no demand.
    */
   withClaim(local: LocalDemand | null, queue: string, nowMs: number): BrokerDemand | null {
-    const former = this.#waiting.get(queue) ?? null;
-    this.#waiting.delete(queue);
+    const former = this.#awaitingNode.get(queue) ?? null;
+    this.#awaitingNode.delete(queue);
     if (local === null) return null;
     const { exclusive, waitsForNode = false, ...want } = local;
-    if (waitsForNode) this.#waiting.set(queue, former);
+    if (waitsForNode) this.#awaitingNode.set(queue, former);
+    // The node that has not reported yet may have the exclusive consumer, so the former claim stands.
     if (waitsForNode && former !== null) return { ...want, exclusive: former };
     if (exclusive === undefined) return want;
     const before = this.#demand.own.demandFor(queue)?.exclusive;
     if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
-    const known = this.#demand.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
-    const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
+    // A new claim is later than all known claims, whatever the clocks say. The exception is a consumer that already
+    // holds messages: it was exclusive under the previous master, and must stay so.
+    const afterKnownMs = this.#demand.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
+    const sinceMs = exclusive.holdsMessages ? earliestMs : Math.max(Math.floor(nowMs), ...afterKnownMs);
     return { ...want, exclusive: { priority: exclusive.priority, sinceMs } };
   }
 
@@ -64,9 +68,10 @@ export class ExclusiveClaims {
     for (const found of this.#demand.routesFor(queue)) {
       const claim = found.route.want?.exclusive;
       if (claim === undefined) continue;
-      const order = best === undefined ? -1 : best.priority - claim.priority || claim.sinceMs - best.sinceMs;
-      if (order < 0 || (order === 0 && found.broker < (winner?.broker ?? this.#demand.options.broker)))
-        [winner, best] = [found, claim];
+      const order = best === undefined ? -1 : compareClaims(claim, best);
+      const bestBroker = winner?.broker ?? this.#demand.options.broker;
+      const isBetter = order < 0 || (order === 0 && found.broker < bestBroker);
+      if (isBetter) [winner, best] = [found, claim];
     }
     return winner;
   }
@@ -88,11 +93,17 @@ export class ExclusiveClaims {
     for (const [queue, exclusive] of queues) {
       const want = this.#demand.own.demandFor(queue);
       if (want === null) continue;
-      // The consumer may be at a node that has not attached yet.
-      const isAwaited = this.#waiting.has(queue);
-      if (isAwaited) this.#waiting.set(queue, exclusive);
-      if (isAwaited || (want.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs))
-        this.#demand.own.setDemand(queue, { ...want, exclusive });
+      // The consumer may be at a node that has not reported yet.
+      const isAwaited = this.#awaitingNode.has(queue);
+      if (isAwaited) this.#awaitingNode.set(queue, exclusive);
+      const present = want.exclusive;
+      const hadEarlierRank = present?.priority === exclusive.priority && exclusive.sinceMs < present.sinceMs;
+      if (isAwaited || hadEarlierRank) this.#demand.own.setDemand(queue, { ...want, exclusive });
     }
   }
+}
+
+/** Negative: `left` wins, by a higher priority or else by an earlier time. */
+function compareClaims(left: ExclusiveClaim, right: ExclusiveClaim): number {
+  return right.priority - left.priority || left.sinceMs - right.sinceMs;
 }

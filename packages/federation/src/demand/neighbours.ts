@@ -11,8 +11,8 @@ export interface NeighbourOptions {
   /** Limits the destinations that may use the link. */
   readonly filter: LinkFilter;
   /**
-   * A *bridge* leads to another product. It is not told of queues that collect the messages of topics, because it would
-   * fetch a second copy of each message.
+   * A *bridge* leads to another product. It is not told of queues that are bound to topics (`isCollecting`). Such a
+   * queue has its own copy of each message, and the bridge would fetch a second one.
    */
   readonly isBridge: boolean;
   /** The most hops of a route that the neighbour gets. With 1, it gets only this broker's own routes. */
@@ -47,7 +47,7 @@ export class Neighbours {
   readonly #known: KnownRoutes;
   /** By link, for the links that are up. */
   readonly #all = new Map<string, Neighbour>();
-  /** Those of `#all` that also get the routes of other brokers than this one. */
+  /** The neighbours in `#all` that also get the routes of other brokers, and not only this broker's own. */
   readonly #relayedTo = new Map<string, Neighbour>();
   /** Caches the results of `#relay`. `Announcements` needs the same object for an unchanged route. */
   readonly #relayedRoutes = new WeakMap<DemandRoute, DemandRoute>();
@@ -144,8 +144,8 @@ export class Neighbours {
   }
 
   /**
-   * This broker's route to itself (`isPresence`) lists its links. A neighbour that learns no route through this broker
-   * needs none of them.
+   * Empties the list of links in this broker's route to itself (`isPresence`). The list helps to find ways through this
+   * broker, so it is of no use to a neighbour that gets only routes of one hop.
    */
   #withoutLinks(route: DemandRoute): DemandRoute {
     const { want } = route;
@@ -154,8 +154,9 @@ export class Neighbours {
   }
 
   /**
-   * Returns another broker's route with this broker in front of its path. A route that lists the `filters` on its way
-   * also gets that of `link`. Such a route has always arrived over a link.
+   * Returns another broker's route with this broker in front of its path. If the route lists the `filters` of the links
+   * that it has crossed, the filter of `link` is added. `link` is defined then, because no route from the log has such
+   * a list.
    */
   #relay(route: DemandRoute, link: string | undefined): DemandRoute {
     return this.#relayedRoutes.getOrInsertComputed(route, () => {

@@ -43,11 +43,13 @@ const brokenPerTakeMax = 2000;
  *
  *   `own`         the routes of this broker
  *   `stored`      the durable demand of brokers that are away
- *   `neighbours`  announces all three kinds of routes
+ *   `neighbours`  announces this broker's routes, the stored ones and the best ones
  *
- * For example, this is Paris, between Lyon and Nice, and Lyon announces /queue/jobs with the path [lyon].
- * `applyAnnouncement` notes the route in `#announced` and `#best`, and marks it for the neighbours. `takeChanges`
- * reports it to the dispatcher. `nextAnnouncement` gives it to Nice with the path [paris, lyon], and not to Lyon.
+ * For example, this is Paris, between Lyon and Nice. Lyon announces /queue/jobs with the path [lyon]:
+ *
+ * 1. `applyAnnouncement` notes the route in `#announced` and `#best`, and marks it for the neighbours.
+ * 2. `takeChanges` reports the change, for the dispatcher.
+ * 3. `nextAnnouncement` gives the route to Nice with the path [paris, lyon], and not to Lyon.
  *
  * Invariants:
  *
@@ -71,7 +73,7 @@ export class NetworkDemand {
   /** What `takeChanges` reports next: the brokers whose routes have changed, by destination. */
   readonly #changes = new Map<string, Set<string>>();
   /** The changes that broken links have caused. There can be too many for one turn, and none of them is urgent. */
-  readonly #broken: { readonly broker: string; readonly destinations: string[] }[] = [];
+  readonly #brokenLinkChanges: { readonly broker: string; readonly destinations: string[] }[] = [];
 
   constructor(options: NetworkDemandOptions) {
     this.options = options;
@@ -84,8 +86,8 @@ export class NetworkDemand {
   }
 
   /**
-   * Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. The
-   * last parameter is the peer's hello.
+   * Adds a link that has connected, and marks all routes for its first announcement. With `announces` false, this
+   * broker only receives announcements over the link. The last parameter comes from the peer's hello.
    */
   openLink(
     link: string,
@@ -182,8 +184,8 @@ export class NetworkDemand {
   }
 
   /**
-   * A route to that broker for any topic of the virtual host. The demand for temporary destinations stands in for the
-   * general route, which comes in the last part of an announcement.
+   * Returns a route that shows how the broker can be reached in that virtual host. That is its general route, which is
+   * announced last. Until then, it is the broker's route for temporary destinations, which is announced first.
    */
   findAnyRoute(host: string, broker: string): FoundRoute | undefined {
     return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
@@ -199,7 +201,10 @@ export class NetworkDemand {
     return this.#announced.linksTo(broker);
   }
 
-  /** Whether the virtual host's links lead to that broker. A neighbour counts once its general route has arrived. */
+  /**
+   * Whether the virtual host's links lead to that broker. A neighbour counts only once its general route has arrived. A
+   * broker further away counts with either route of `findAnyRoute`.
+   */
   isReached(host: string, broker: string): boolean {
     const route = this.findAnyRoute(host, broker)?.route;
     return route !== undefined && (isPresence(route.destination) || route.path.length > 1);
@@ -218,17 +223,17 @@ export class NetworkDemand {
 
   /** Whether `takeChanges` has left changes for its next call. */
   get hasMoreChanges(): boolean {
-    return this.#broken.length > 0;
+    return this.#brokenLinkChanges.length > 0;
   }
 
   /** All announced changes since the last call, and some of those that broken links have caused. */
   takeChanges(): readonly DemandChange[] {
-    for (let left = brokenPerTakeMax; left > 0 && this.#broken.length > 0;) {
-      const { broker, destinations } = this.#broken[0]!;
+    for (let left = brokenPerTakeMax; left > 0 && this.#brokenLinkChanges.length > 0;) {
+      const { broker, destinations } = this.#brokenLinkChanges[0]!;
       const taken = destinations.splice(-left);
       left -= taken.length;
       this.#noteChanges(broker, taken);
-      if (destinations.length === 0) this.#broken.shift();
+      if (destinations.length === 0) this.#brokenLinkChanges.shift();
     }
     const changes = [...this.#changes].flatMap(([destination, brokers]) =>
       [...brokers].map((broker) => ({ broker, destination })),
@@ -237,7 +242,7 @@ export class NetworkDemand {
     return changes;
   }
 
-  /** For checks: verifies the route that a change has left. */
+  /** Checks the invariants for the best route of a changed broker and destination. */
   checkRoute({ broker, destination }: DemandChange): void {
     const found = this.#best.get(destination, broker);
     assert(found?.route === this.#announced.findBest(broker, destination)?.route, 'the best route is in use');
@@ -259,7 +264,7 @@ export class NetworkDemand {
   #removeRoutes(link: string): void {
     for (const [broker, destinations] of this.#announced.removeLink(link)) {
       this.#updateBest(broker, destinations);
-      this.#broken.push({ broker, destinations });
+      this.#brokenLinkChanges.push({ broker, destinations });
     }
   }
 

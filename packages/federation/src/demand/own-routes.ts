@@ -17,7 +17,7 @@ export interface OwnRoutesOptions {
   readonly founded?: number;
 }
 
-/** The withdrawals that are announced by name. For earlier ones, a later general route tells of the end. */
+/** The most withdrawals that are remembered and announced: see the example at `OwnRoutes`. */
 const withdrawalsMax = 1000;
 
 /** The demand in a general route. `credit` null means no limit, and `selectors` null all messages. */
@@ -30,13 +30,14 @@ const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
  * host a *general route*, or *presence*, which means "I can be reached, and that was all I want". Each route has a
  * *stamp*, which rises when its demand begins or ends, so that other brokers can tell which of two routes is newer.
  *
- * Other brokers keep durable demand for a topic even while they have no route for it. They end it in two cases: they
- * get a *withdrawal*, or a general route that is newer than that demand. For example, the last durable subscription to
- * /topic/a is deleted:
+ * Other brokers keep durable demand for a topic even while they have no route for it. They end it when they get a
+ * *withdrawal*, a route whose `want` is null. They also end it when they get a general route that is newer than the
+ * demand. For example, the last durable subscription to /topic/a is deleted:
  *
  * 1. Its route becomes a withdrawal with a new stamp. A broker that is away gets it when it returns.
- * 2. After `withdrawalsMax` further withdrawals, this one is forgotten. The general routes then get a new stamp, and so
- *    does all remaining durable demand. A broker that returns now finds its demand for /topic/a outdated.
+ * 2. After `withdrawalsMax` further withdrawals, this one is forgotten. The general routes then get a new stamp, and
+ *    all remaining durable demand gets even newer stamps.
+ * 3. A broker that returns now still has the demand for /topic/a. That is older than the general route, and so ends.
  *
  * Invariant: no durable demand is older than the general routes.
  */
@@ -49,8 +50,9 @@ export class OwnRoutes {
   readonly #path: readonly string[];
   /** The topics whose routes are withdrawals, the earliest first. */
   readonly #withdrawals = new Map<string, { readonly wasDurable: boolean }>();
-  /** It is announced with the first route of each virtual host, the demand for replies, and with the general route. */
+  /** Added to the demand for replies and to the general routes. It is empty if `options.founded` is unknown. */
   readonly #founded: Pick<BrokerDemand, 'founded'>;
+  /** The last part of the latest stamp. */
   #changeCount = 0;
   /** The stamp of the general routes. */
   #presenceSince: DemandStamp;
@@ -80,11 +82,11 @@ export class OwnRoutes {
     this.#isComplete = false;
   }
 
-  /** Call it when all demand is set, and so are the `StoredRoutes`. */
+  /** Call it when all own demand is set, and `StoredRoutes` has the durable demand of all absent brokers. */
   complete(): void {
     this.#isComplete = true;
     for (const destination of this.#routes.keys()) if (isPresence(destination)) this.#markChanged(destination);
-    // The general route ends each stored route that has not come before it: see `StoredRoutes.isWithdrawn`.
+    // A neighbour ends the demand of absent brokers that this broker has not passed on before its own general route.
     this.#neighbours.announceOwnRoutesLast();
   }
 
@@ -151,8 +153,9 @@ export class OwnRoutes {
     const { since } = this.#routes.get(topic)!;
     this.#withdrawals.delete(topic);
     this.#delete(topic);
-    // A general route that is newer than the withdrawal does its job already.
-    if (wasDurable && compareStamps(since, this.#presenceSince) > 0) this.#renewStamps();
+    // A general route that is newer than the withdrawal already ends the demand at other brokers.
+    const isNewerThanGeneralRoutes = compareStamps(since, this.#presenceSince) > 0;
+    if (wasDurable && isNewerThanGeneralRoutes) this.#renewStamps();
   }
 
   /** Gives the general routes a new stamp, and all durable demand newer ones. */

@@ -1,5 +1,5 @@
 import { compareStamps, LinkFilter } from '@lockstep/core';
-import type { RemoteInterest } from '@lockstep/core';
+import type { DemandStamp, RemoteInterest } from '@lockstep/core';
 import { hostOf } from '@lockstep/kernel';
 
 import type { AnnouncedRoutes } from './announced-routes.ts';
@@ -7,6 +7,9 @@ import type { FoundRoute } from './best-routes.ts';
 import { isStoredStamp, presenceIn, toStoredRoute } from './demand-route.ts';
 import type { DemandRoute } from './demand-route.ts';
 import type { Neighbours } from './neighbours.ts';
+
+/** Earlier than the `since` of any route. */
+const noStamp: DemandStamp = [0, 0, 0];
 
 /**
  * Passes on the durable demand of brokers that are away, and tells when such demand has ended (ADR 0045). An *interest*
@@ -49,7 +52,7 @@ export class StoredRoutes {
     const { broker, destination } = interest;
     const route = toStoredRoute(interest);
     // Announcing an unchanged interest again would restore it at a neighbour that has discarded it.
-    if (compareStamps(route.since, this.find(broker, destination)?.since ?? [0, 0, 0]) === 0) return;
+    if (compareStamps(route.since, this.find(broker, destination)?.since ?? noStamp) === 0) return;
     this.#routes.getOrInsertComputed(broker, () => new Map()).set(destination, route);
     this.#neighbours.markChanged(broker, destination);
   }
@@ -71,20 +74,20 @@ export class StoredRoutes {
   }
 
   /**
-   * Whether a durable interest without a route has ended, because an announcement is complete and has not named it. A
-   * broker ends its announcement with its *general route*. Two brokers count:
-   *
-   * - the interest's own broker, if its general route is newer than the interest;
-   * - the neighbour from which the interest has come as a stored route, unless another neighbour still announces it.
+   * Whether a durable interest without a route has ended, because a complete announcement has not named it. A broker
+   * completes its announcement with its *general route*. `since` orders a broker's routes and interests by age.
    */
   isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
+    // The interest's own broker has sent a newer general route, and no route for the topic.
     const isOutdated = this.#findGeneralRoutes(broker, destination).some((one) => compareStamps(since, one.since) < 0);
     if (isOutdated) return true;
 
+    // An interest that has come as a stored route also ends when the neighbour that sent it stops announcing it.
     const [neighbour] = via;
     if (!isStoredStamp(since) || neighbour === undefined) return false;
-    if (this.#announced.findAll(broker, destination).length > 0) return false;
-    // Only the direct link brings that neighbour's stored routes before its general route.
+    const isStillAnnounced = this.#announced.findAll(broker, destination).length > 0;
+    if (isStillAnnounced) return false;
+    // The neighbour's general route must have come directly. Over a detour, it may arrive before the stored routes.
     return this.#findGeneralRoutes(neighbour, destination).some(({ path }) => path.length === 1);
   }
 

@@ -36,7 +36,7 @@ export function noteAnnouncedLinks(
     // The list comes from the best route, and not from this announcement: a longer route may bring an outdated list
     // later. Links back to this broker are left out.
     const exits = demand.findRoute(presenceIn(host), broker)?.route.want?.links?.filter((one) => one.peer !== self);
-    // A broker that lists no links keeps the peers that are known, but their filters count as unknown.
+    // If the broker lists no links, its known peers stay, but their links count as unfiltered.
     if (exits === undefined) inferLinks(forwards, { broker, host, ttl }, []);
     else forwards.noteLinkList({ kind: 'announced', name: broker, host, exits });
   }
@@ -80,16 +80,18 @@ function inferLinks(
 }
 
 /**
- * Whether filters keep a broker from a topic that the log says it wants (its *interest*): the broker is reached, but no
- * chain of links to it admits the topic, not even one that is down.
+ * Whether filters keep a broker from a topic that it wants according to the log (its *interest*). That is so if the
+ * broker can be reached, but no chain of links to it admits the topic. Links that are down count too.
  */
 export function isCutOff(forwards: MasterForwards, demand: NetworkDemand, interest: RemoteInterest): boolean {
   const { destination, broker, via = [] } = interest;
   const host = hostOf(destination);
   const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;
   // Suppose that Nice has passed Lyon's interest on to this broker, and has gone away before announcing its link to
-  // Lyon. That way to Lyon exists, but is unknown here. So an absent broker on the interest's path may lead anywhere.
-  // `exitsIn` is null while some of this broker's own links are unknown, and one of those may admit the topic.
+  // Lyon. That link exists, but is unknown here. So `stops` gets the absent brokers on the interest's path (`via`), and
+  // assumes that each has an unfiltered link to Lyon.
+  //
+  // `exitsIn` is null while some of this broker's own links are unknown. Such a link may admit the topic.
   return (
     !isAway(broker) &&
     forwards.networkLinks.stops(destination, broker, via.filter(isAway)) &&

@@ -18,9 +18,7 @@ export class BrokerInterests {
   dueMs: number = Infinity;
   readonly #byDestination = new Map<string, RemoteInterest>();
   #bytes = 0;
-  /**
-   * The number of interests with `via`, the brokers in between. Only a *durable* one, which never expires, has that.
-   */
+  /** The number of interests that have come through other brokers. Only durable interests record these (`via`). */
   #indirectCount = 0;
 
   constructor(broker: string, host: string) {

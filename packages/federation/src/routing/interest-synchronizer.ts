@@ -10,57 +10,55 @@ import type { DemandAnnouncement, DemandRoute } from '../demand/demand-route.ts'
 import type { DemandChange, NetworkDemand } from '../demand/network-demand.ts';
 import { BrokerInterests } from './broker-interests.ts';
 
-/** Interests that expire in one call, and thus in one entry of the log. */
+/** The most interests that one call of `applyChanges` lets expire. Its changes become one entry of the log. */
 const expiredPerCallMax = 1000;
-/** Once a call has copied or examined this many interests, it leaves those of further brokers to the next call. */
+/** Once a call has copied or examined this many interests, it leaves the remaining brokers to the next call. */
 const visitedPerCallMax = 5000;
-/** How long an interest outlasts the filters that cut it off. Its topic may be moving to a link that connects later. */
+/** How long an interest stays after filters have cut it off. Its topic may be moving to a link that connects later. */
 const cutOffMs = 10_000;
-/** As a due time, it has always passed. */
+/** A time that has always passed. */
 const atOnceMs = 0;
+const neverMs = Infinity;
 
-/** What the network's links, their filters, and the former clusters of a broker mean for its interests. */
+/** What the synchronizer asks about the network before it ends an interest. */
 export interface InterestRules {
-  /** False: no interest of that virtual host is cut off. */
+  /** Whether any link in that virtual host has a filter, which limits the topics that may use the link. */
   hasFilters(host: string): boolean;
-  /** The broker is reached, but filters stop the topic on every chain of links to it. */
+  /** The interest's broker can be reached, but filters stop the topic on every chain of links to that broker. */
   isCutOff(interest: RemoteInterest): boolean;
   /**
-   * The interest is of a *former cluster*: its broker has since returned without its data (`ReplacedBrokers`). No
-   * announcement changes or ends such an interest.
+   * The interest's broker has since returned without its data, and messages are kept for its former cluster
+   * (`ReplacedBrokers`). The new cluster does not know the interest, so its announcements must not change or end it.
    */
-  isKept(interest: RemoteInterest): boolean;
+  isOfFormerCluster(interest: RemoteInterest): boolean;
   /** A link to the broker is up, but has not brought all of that broker's demand in the virtual host yet. */
   isAnnouncing(broker: string, host: string): boolean;
 }
 
 /**
- * Turns the other brokers' demand for topics into entries of the log. Announced demand is a *route*, and disappears
- * when its link goes down. Logged demand is an *interest*, and stays, so a subscriber behind a broken link misses
- * nothing. Both have a *stamp*, `since`, which orders the changes of a broker's demand. A route whose `want` is null is
- * a *withdrawal*: it says that the demand has ended.
+ * Writes the other brokers' demand for topics to the log, and decides when that demand ends. Demand has two forms:
  *
- * For example, Lyon has a plain subscriber of /topic/a, and a durable one of /topic/b:
+ * - A *route* is demand as a link has announced it. It disappears when the link goes down.
+ * - An *interest* is demand in the log. It outlasts its route, so a subscriber behind a broken link misses nothing.
  *
- *   event                                          result
- *   Lyon announces both.                           Two interests begin.
- *   The link breaks.                               Both stay. That in b is passed on to the other neighbours.
- *   `holdMs` passes.                               The interest in a ends.
- *   Lyon returns, and announces nothing about b.   Its *general route*, the last part of its announcement, ends b.
+ * A broker announces its *general route* after all its other routes. That route means "I can be reached, and that was
+ * all I want". For example, Lyon has a plain subscriber of /topic/a, and a durable subscriber of /topic/b:
  *
- * If a broker is still announcing when `holdMs` has passed, the route may yet come, so that time begins anew. A
- * withdrawal cannot pass a link's *filter* that stops its topic, so an interest also ends when filters have *cut it
- * off* from its broker.
+ *   event                                     result
+ *   Lyon announces both topics.               Two interests begin.
+ *   The link breaks.                          Both interests stay, without routes.
+ *   `holdMs` passes.                          The interest in /topic/a expires. A durable interest never expires.
+ *   Lyon returns, and announces no topic.     Lyon's general route ends the interest in /topic/b.
+ *
+ * While Lyon is away, this broker announces the durable interest to its other neighbours (`#demand.stored`), so that
+ * they keep their messages for Lyon too.
  *
  * Invariants:
  *
  * - `#brokers` and `#uncopied` together are the log's interests, with all changes that this class has returned.
- * - An interest without a route is in `unreachableSince`. Unless it is durable, its broker is due when it expires.
+ * - Each broker's `unreachableSince` lists its interests without a route. Its `dueMs`, the time at which `applyChanges`
+ *   examines that list, is no later than the first expiry.
  * - The work for one broker does not depend on the interests of the others (ADR 0063).
- *
- * A broker is *due* at its `dueMs`, when `applyChanges` examines its interests without a route. An interest that is
- * *passed on* is announced to the neighbours as a *stored route*, so that they keep their messages for the absent
- * broker too. `StoredRoutes` has these routes, and those that the neighbours pass on.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -70,12 +68,12 @@ export class InterestSynchronizer {
   readonly #rules: InterestRules;
   /** The interests of each broker and virtual host, by `keyInHost`. */
   readonly #brokers = new Map<string, BrokerInterests>();
-  /** The interests of the replicated state that are not in `#brokers` yet, by `keyInHost`. */
+  /** The logged interests that are not in `#brokers` yet, by `keyInHost`. There can be too many to copy at once. */
   readonly #uncopied = new Map<string, InterestGroup>();
-  /** When the interests that are cut off end. */
+  /** For each interest that filters have cut off, the time at which it ends. */
   readonly #cutOffEndsMs = new WeakMap<RemoteInterest, number>();
-  /** No broker is due before this time. */
-  #nextMs = Infinity;
+  /** No broker's `dueMs` is earlier than this time. */
+  #nextMs = neverMs;
 
   /**
    * `logged`: the interests in the replicated state when the mastership begins. They have no routes until links
@@ -96,12 +94,12 @@ export class InterestSynchronizer {
     this.copySome();
   }
 
-  /** False: `copySome` has work, and some durable interests are not passed on to the neighbours yet. */
+  /** False: `copySome` has work, and some durable interests are not announced to the neighbours yet. */
   get hasCopiedAll(): boolean {
     return this.#uncopied.size === 0;
   }
 
-  /** Copies the logged interests of the next brokers. A broker whose interests are needed earlier is copied then. */
+  /** Copies the logged interests of the next brokers. `#find` copies a broker earlier if its interests are needed. */
   copySome(): void {
     let left = visitedPerCallMax;
     for (const { broker, host } of this.#uncopied.values()) {
@@ -110,7 +108,7 @@ export class InterestSynchronizer {
     }
   }
 
-  /** When `applyChanges` is due although no demand has changed; Infinity: never. */
+  /** When `applyChanges` must be called even if no demand has changed; Infinity: never. */
   get nextMs(): number {
     return this.#nextMs;
   }
@@ -130,9 +128,8 @@ export class InterestSynchronizer {
   ): readonly InterestChange[] {
     const changes: InterestChange[] = [];
     for (const { destination, broker } of demanded) {
-      // `isPresence`: the route is a general route. `isTopicDemand` covers topics and the replies to temporary
-      // destinations.
-      if (isPresence(destination)) this.#handleGeneralRoute(broker, hostOf(destination));
+      const isGeneralRoute = isPresence(destination);
+      if (isGeneralRoute) this.#handleGeneralRoute(broker, hostOf(destination));
       if (!isTopicDemand(destination)) continue;
       const change = this.#updateInterest(this.#findOrAdd(broker, hostOf(destination)), destination, nowMs);
       if (change !== null) changes.push(change);
@@ -150,17 +147,19 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Returns the bytes of memory that `all` interests use, and what the announcement would add. Those of the brokers
-   * that it names count as `own`. `host`: the link's virtual host. `set` has a broker's announced routes, and `mayUse`
-   * is false for those that this broker would ignore.
+   * Estimates the memory for interests, before an announcement from that link is applied. The result has the bytes of:
+   *
+   * - `all`: the present interests of all brokers.
+   * - `own`: the present interests of the brokers that the announcement names, in the link's virtual host.
+   * - `added`: the interests that the announcement would begin.
    */
   measure(link: string, host: string, { brokers }: DemandAnnouncement): DemandUsage {
     let own = 0;
     let added = 0;
-    for (const { broker, set } of brokers) {
+    for (const { broker, set: announcedRoutes } of brokers) {
       const interests = this.#find(broker, host);
       own += interests?.bytes ?? 0;
-      for (const route of set) {
+      for (const route of announcedRoutes) {
         const { destination, want } = route;
         const isNew = want !== null && interests?.get(destination) === undefined;
         if (isNew && isTopicDemand(destination) && this.#demand.mayUse(link, route))
@@ -183,7 +182,7 @@ export class InterestSynchronizer {
     return this.#endIfProposed(ending, propose);
   }
 
-  /** Like `endAll`, for the interests of all brokers in a virtual host. */
+  /** Ends the interests of all brokers in a virtual host, even those with a route. `propose`: see `endAll`. */
   endHost(host: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
     const brokers = [...this.#brokers.values(), ...this.#uncopied.values()].filter((one) => one.host === host);
     const ending = brokers.flatMap(({ broker }) => this.#findOrAdd(broker, host).all());
@@ -218,8 +217,9 @@ export class InterestSynchronizer {
       interests.set(interest);
       this.#markUnreachable(interests, interest.destination, this.#startedMs);
     }
-    // A general route that has arrived meanwhile may end some of them.
-    if (this.#dependsOnOthers(interests)) this.#examineAt(interests, atOnceMs);
+    // `#handleGeneralRoute` looks only at `#brokers`, so these interests have missed the general routes of all other
+    // brokers so far.
+    if (this.#mayEndThroughOtherBroker(interests)) this.#examineAt(interests, atOnceMs);
     return interests;
   }
 
@@ -235,34 +235,35 @@ export class InterestSynchronizer {
     return true;
   }
 
-  /** A general route is the last part of an announcement, which may have withdrawn interests by not naming them. */
+  /** Schedules an examination of the interests that may end because the broker's general route has changed. */
   #handleGeneralRoute(broker: string, host: string): void {
-    const own = this.#findOrAdd(broker, host);
+    const ofThatBroker = this.#findOrAdd(broker, host);
     for (const interests of this.#brokers.values()) {
-      if (interests === own || this.#dependsOnOthers(interests)) this.#examineAt(interests, atOnceMs);
+      if (interests === ofThatBroker || this.#mayEndThroughOtherBroker(interests)) this.#examineAt(interests, atOnceMs);
     }
   }
 
-  /**
-   * Whether the general route of another broker can end some of these interests. That broker may have passed them on,
-   * or the links that it names may cut them off.
-   */
-  #dependsOnOthers({ broker, host, hasIndirect }: BrokerInterests): boolean {
-    // `hasIndirect`: a durable interest has come through other brokers.
+  /** Whether some of these interests, say Lyon's, can end when another broker, say Nice, sends its general route. */
+  #mayEndThroughOtherBroker({ broker, host, hasIndirect }: BrokerInterests): boolean {
+    // A durable interest of Lyon may have come through Nice. It can end if Nice has stopped announcing it.
     if (hasIndirect) return true;
-    return this.#demand.findRoute(presenceIn(host), broker) !== undefined && this.#rules.hasFilters(host);
+    // Nice's general route also lists Nice's links with their filters, which may cut Lyon off from a topic. That needs
+    // a filter somewhere, and only a broker that can be reached counts as cut off.
+    const isReachable = this.#demand.findRoute(presenceIn(host), broker) !== undefined;
+    return isReachable && this.#rules.hasFilters(host);
   }
 
+  /** Lets `applyChanges` examine the broker's interests without a route, at `dueMs` at the latest. */
   #examineAt(interests: BrokerInterests, dueMs: number): void {
     interests.dueMs = Math.min(interests.dueMs, dueMs);
     this.#nextMs = Math.min(this.#nextMs, dueMs);
   }
 
-  /** Examines the brokers that are due, within the limits of one call. The others stay due for the next call. */
+  /** Examines the brokers whose `dueMs` has come, within the limits of one call. The rest wait for the next call. */
   #examineDue(nowMs: number, changes: InterestChange[]): void {
     const countMax = changes.length + expiredPerCallMax;
     let left = visitedPerCallMax;
-    this.#nextMs = Infinity;
+    this.#nextMs = neverMs;
     for (const [key, interests] of this.#brokers) {
       if (interests.dueMs <= nowMs && left > 0 && changes.length < countMax) {
         left -= interests.unreachableSince.size;
@@ -277,11 +278,11 @@ export class InterestSynchronizer {
   #examine(interests: BrokerInterests, nowMs: number, changes: InterestChange[], countMax: number): void {
     const { broker, host, dueMs, unreachableSince } = interests;
     const isAnnouncing = unreachableSince.size > 0 && this.#rules.isAnnouncing(broker, host);
-    interests.dueMs = Infinity;
+    interests.dueMs = neverMs;
     for (const [destination, lostMs] of unreachableSince) {
       if (changes.length >= countMax) return this.#examineAt(interests, dueMs);
       const interest = interests.get(destination)!;
-      // The route may yet come while the broker is announcing, so the time begins anew.
+      // The route may yet come while the broker is announcing, so an expired interest gets another `holdMs`.
       const getsMoreTime = isAnnouncing && this.#hasExpired(interest, nowMs - lostMs);
       const sinceMs = getsMoreTime ? nowMs : lostMs;
       unreachableSince.set(destination, sinceMs);
@@ -295,10 +296,7 @@ export class InterestSynchronizer {
     return !durable && unreachableMs >= this.#holdMs;
   }
 
-  /**
-   * Ends an interest without a route if it has expired, is withdrawn, or has been cut off for `cutOffMs`. Null: it
-   * stays.
-   */
+  /** Ends an interest without a route if there is a reason. Returns the change for the log; null: it stays. */
   #endIfDue(
     interests: BrokerInterests,
     interest: RemoteInterest,
@@ -306,23 +304,29 @@ export class InterestSynchronizer {
     nowMs: number,
   ): InterestChange | null {
     const { destination, durable } = interest;
-    if (this.#rules.isKept(interest)) return null;
+    if (this.#rules.isOfFormerCluster(interest)) return null;
     if (this.#hasExpired(interest, unreachableMs)) return this.#end(interests, destination);
-    // `isWithdrawn`: an announcement has come to its general route without naming the interest.
+    // `isWithdrawn`: a general route has completed an announcement that did not name the interest.
     if (durable && this.#demand.stored.isWithdrawn(interest)) return this.#end(interests, destination);
 
+    // A filter that stops a topic also stops the news that its demand has ended. An interest that is cut off would
+    // never hear of its end, so it ends after `cutOffMs`.
     if (!this.#rules.isCutOff(interest)) {
       this.#cutOffEndsMs.delete(interest);
       return null;
     }
-    const endMs = Math.min(this.#cutOffEndsMs.get(interest) ?? Infinity, nowMs + cutOffMs);
+    // The first examination sets the end. `Math.min` keeps later examinations from postponing it.
+    const endMs = Math.min(this.#cutOffEndsMs.get(interest) ?? neverMs, nowMs + cutOffMs);
     if (endMs <= nowMs) return this.#end(interests, destination);
     this.#cutOffEndsMs.set(interest, endMs);
     this.#examineAt(interests, endMs);
     return null;
   }
 
-  /** Begins an interest that a neighbour has passed on, unless this broker has a route or newer knowledge for it. */
+  /**
+   * A neighbour has announced the durable interest of an absent broker. Begins that interest here too, unless this
+   * broker has a route or newer knowledge for it. `since` orders the changes of a broker's demand.
+   */
   #adoptPassedOn({ broker, route }: FoundRoute, nowMs: number, changes: InterestChange[]): void {
     const { destination } = route;
     if (!isNamedTopic(destination) || this.#demand.findRoute(destination, broker) !== undefined) return;
@@ -330,7 +334,7 @@ export class InterestSynchronizer {
     const known = interests.get(destination);
     if (known?.durable === true) {
       const isUpToDate = compareStamps(known.since, route.since) >= 0;
-      if (isUpToDate || this.#rules.isKept(known)) return;
+      if (isUpToDate || this.#rules.isOfFormerCluster(known)) return;
     }
     const interest = interestOf(broker, route);
     if (this.#demand.stored.isWithdrawn(interest)) return;
@@ -344,14 +348,14 @@ export class InterestSynchronizer {
     const route = this.#demand.findRoute(destination, interests.broker)?.route;
     if (route === undefined) return known === undefined ? null : this.#handleLostRoute(interests, known, nowMs);
     const { since, want } = route;
+    // A withdrawal is a route which says that the demand has ended.
     const isWithdrawal = want === null;
-    // Even an outdated announcement shows that the broker is reachable. A bridge stamps its announcements with a clock,
-    // which may have been set back.
+    // The demand has a route again, even if `since` makes that route look outdated. A bridge to another product takes
+    // `since` from a clock, which may have been set back.
     if (!isWithdrawal) this.#clearUnreachable(interests, destination);
     if (known === undefined) return isWithdrawal ? null : this.#set(interests, interestOf(interests.broker, route));
 
-    // No announcement changes the interest of a former cluster.
-    if (this.#rules.isKept(known)) {
+    if (this.#rules.isOfFormerCluster(known)) {
       if (isWithdrawal) this.#markUnreachable(interests, destination, nowMs);
       return null;
     }
@@ -382,7 +386,7 @@ export class InterestSynchronizer {
     return { destination, broker: interests.broker, interest: null };
   }
 
-  /** Undoes `#markUnreachable` and the wait of `cutOffMs`, because the interest has a route again or ends. */
+  /** Undoes `#markUnreachable` and cancels the wait of `cutOffMs`, because the interest has a route again or ends. */
   #clearUnreachable(interests: BrokerInterests, destination: string): void {
     this.#demand.stored.delete(interests.broker, destination);
     const interest = interests.get(destination);
@@ -390,7 +394,7 @@ export class InterestSynchronizer {
     interests.unreachableSince.delete(destination);
   }
 
-  /** The interest has no route. A durable one is passed on to the neighbours, and any other will expire. */
+  /** The interest has no route. A durable one is announced to the neighbours, and any other will expire. */
   #markUnreachable(interests: BrokerInterests, destination: string, nowMs: number): void {
     const interest = interests.get(destination)!;
     const { unreachableSince } = interests;
@@ -400,7 +404,7 @@ export class InterestSynchronizer {
   }
 }
 
-/** The route must not be a withdrawal. `via` lists the brokers between this one and `broker`, which ends the path. */
+/** The route's `want` must not be null. `via` lists the brokers between this one and `broker`, which ends the path. */
 function interestOf(broker: string, { destination, since, want, path }: DemandRoute): RemoteInterest {
   const { durable } = want!;
   return { destination, broker, since, durable, ...(durable && path.length > 1 && { via: path.slice(0, -1) }) };

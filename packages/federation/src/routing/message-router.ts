@@ -12,9 +12,8 @@ const clockDifferenceMsMax = 60_000;
 export const anySize = 0;
 
 /**
- * The state of a link that routing depends on. A link's *capacity* for a destination is the number of messages that it
- * can take now, like that of a consumer. It is the smaller of its credit (`LinkCredit`) and its free window
- * (`SendWindow`), the sender's own limit on unconfirmed messages.
+ * The state of a link that routing depends on. Two things limit the queue messages that a link can take: its *credit*,
+ * which the receiver grants for each destination, and its *window*, the sender's own limit on unconfirmed messages.
  */
 export interface LinkCapacity {
   readonly name: string;
@@ -28,12 +27,15 @@ export interface LinkCapacity {
   capacityFor(destination: string, nowMs: number): number;
   /**
    * Messages of that destination or pattern that this broker may accept in order to pass them on over the link.
-   * `backlog`: messages that wait here because the line is busy; null: none do.
+   *
+   * `backlog` is null if the queue is not waiting for the link's window. The result is then the unused credit.
+   * Otherwise `backlog` counts the queue's waiting messages, even if there are 0, and the result is the link's last
+   * grant of credit less that count.
    */
   forwardableFor(destination: string, backlog: number | null): number;
   /** Messages that the link can take now, regardless of the credit for their destinations. */
   freeWindow(nowMs: number): number;
-  /** Whether the link takes messages of that queue without demand. */
+  /** Whether the link is configured to take messages of that queue without demand or credit. */
   isStatic(queue: string): boolean;
   /** Whether the remote broker has refused a message of that queue within the last minute. */
   hasRefusedLately(queue: string): boolean;
@@ -45,7 +47,7 @@ export interface LinkCapacity {
 }
 
 type RoutedMessage = Omit<OfferedMessage, 'selects'>;
-/** The way of a topic's message does not depend on its age. */
+/** The link for a topic's message does not depend on the message's age. */
 type TopicMessage = Pick<OfferedMessage, 'destination' | 'bytes' | 'path'>;
 
 export interface ReplayDelay {
@@ -57,31 +59,27 @@ export interface ReplayDelay {
 }
 
 /**
- * Chooses the link for a message. It keeps no state, and reads the *routes* that neighbours have announced: which
- * broker wants which destination, and over which path. A broker's *general route*, or *presence*, only says how it can
- * be reached.
+ * Chooses the link for a message. It keeps no state, and reads the *routes* that neighbours have announced. A route
+ * says that a broker wants a destination, and has the path from the neighbour to that broker.
  *
  * - A queue's message goes to any one consumer. The dispatcher picks a link, and `routeQueueMessage` says whether that
- *   link has *credit*, the receiver's permission to send. A *static* link takes a queue without demand or credit.
+ *   link takes the message.
  * - A topic's message names its brokers, and `linkTo` finds the next link towards each.
  *
- * For example, a message has come from Lyon, and its consumer here leaves. If Lyon has a consumer again, the message
- * may go back after `ReplayDelay.ms`, and after twice that time on its next visit. Invariant: no message circles
- * without a pause, and none is barred for good from a broker with demand.
+ * Each broker announces two routes even without consumers. Its *reply route* asks for the messages to its temporary
+ * destinations, and is announced first. Its *general route* (`isPresence`) says that the broker can be reached, and is
+ * announced last. Each virtual host (`host`) has its own routes.
+ *
+ * Invariant: no message circles without a pause, and none is barred for good from a broker with demand. For example, a
+ * queue's message has come from Lyon, and its consumer here leaves. If Lyon has a consumer again, the message may go
+ * back after `ReplayDelay.ms`, and after twice that time on its next visit.
  */
 export class MessageRouter {
-  /**
-   * `routesFor` returns each broker's best route for a destination, including those of patterns. `routesNamed` and
-   * `findRoute` take the exact name. A route's `path` runs from the neighbour to the broker with the demand.
-   */
+  /** Has the routes. `routesFor` includes matching patterns, while `routesNamed` and `findRoute` take an exact name. */
   readonly #demand: NetworkDemand;
   readonly #links: ReadonlyMap<string, LinkCapacity>;
   readonly #replayDelay: ReplayDelay;
-  /**
-   * The links of all brokers with their filters, whether they are up or down. `admits` checks the filters on a path
-   * beyond its first hop. `linksTo` returns this broker's links that begin a *way*, a chain of links, on which all
-   * filters admit the destination, the shortest way first.
-   */
+  /** The links of all brokers with their filters, whether they are up or down. */
   readonly #networkLinks: NetworkLinks;
 
   /** `links`: this broker's links by name, including those that are down. The map may change at any time. */
@@ -98,10 +96,13 @@ export class MessageRouter {
   }
 
   /**
-   * Decides whether the link takes a queue's message, and returns the credit that the message uses. That is the credit
-   * of the nearest demand behind the link; among equally near demands, the largest credit.
+   * Decides whether the link takes a queue's message. There are three results:
    *
-   * A message that has already passed the link's peer may return there only after a delay.
+   * - `{ link, creditKey }`: it does, and uses the credit of that queue or pattern. The key is null for a static link.
+   * - A time: not before then, because the message would return to a broker that it has passed.
+   * - Null: it does not.
+   *
+   * If several routes over the link have credit for the message, the shortest wins, and then the one with most credit.
    */
   routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): LinkChoice {
     const { destination, bytes, path, selects } = message;
@@ -127,8 +128,8 @@ export class MessageRouter {
   }
 
   /**
-   * Whether messages of that queue that are bound to the link are still wanted there. If not, the link takes them back
-   * when it reconnects.
+   * Whether the link is static for the queue, or has demand for it. If not, the link returns the queue's unconfirmed
+   * messages to the queue when it reconnects.
    */
   isWanted(queue: string, link: string): boolean {
     if (this.#links.get(link)?.isStatic(queue) === true) return true;
@@ -157,9 +158,9 @@ export class MessageRouter {
   }
 
   /**
-   * How many messages that arrive from `from`, the remote broker of a link, could continue over other links because of
-   * demand for `destination`. Together with the capacity of local consumers, this is the credit for that broker.
-   * `backlogAt`: see `LinkCapacity.forwardableFor`.
+   * How many messages of `destination` this broker could pass on over other links, if the neighbour `from` sent them.
+   * Together with the capacity of local consumers, this is the credit for that neighbour. `backlogAt` returns a link's
+   * `backlog`: see `LinkCapacity.forwardableFor`.
    */
   forwardableFor(destination: string, from: string, backlogAt: (link: string) => number | null = () => null): number {
     let forwardable = 0;
@@ -176,13 +177,13 @@ export class MessageRouter {
   }
 
   /**
-   * When a message may go to that broker, even if it has been there. The time is always finite: a message that could
-   * never return would be stuck.
+   * When a message may go to `peer`: at once, unless it has been there before. With a delay of 1 s, it waits 1 s after
+   * one visit, 2 s after two, and 4 s after three. The time is always finite, or the message could be stuck.
    */
   earliestReturnMs({ path, arrivedMs }: RoutedMessage, peer: string, nowMs: number): number {
     const visits = path.filter((broker) => broker === peer).length;
     if (visits === 0) return nowMs;
-    // An arrival far in the future means that the broker's time has moved back since. Such a message counts as old.
+    // An arrival far in the future means that the clock was set back since. The message must not wait for that time.
     if (arrivedMs > nowMs + clockDifferenceMsMax) return nowMs;
     return arrivedMs + Math.min(this.#replayDelay.ms * 2 ** (visits - 1), this.#replayDelay.msMax);
   }
@@ -203,8 +204,8 @@ export class MessageRouter {
   linkTo(message: TopicMessage, broker: string): LinkCapacity | undefined {
     const { destination, bytes } = message;
     const host = hostOf(destination);
-    // The general route, or the route for replies while that is missing. Without either, all of the broker's topics
-    // wait, so that those which have a route do not overtake the others.
+    // `brokerRoute` is the general route, or the reply route until the general route arrives. Without either, all
+    // topics for that broker wait, so that the topics that already have a route do not overtake the rest.
     const brokerRoute = this.#demand.findAnyRoute(host, broker);
     if (brokerRoute === undefined) return undefined;
     const topicRoutes = this.#demand.routesFor(destination);
@@ -215,41 +216,46 @@ export class MessageRouter {
     const { link: name, route } = topicRoute ?? brokerRoute;
     const link = this.#links.get(name);
     if (link === undefined) return undefined;
-    // General routes and those of patterns can pass a filter that stops this topic.
+    // The route has crossed all filters on its path. But a general route, or the route of a pattern, may have crossed a
+    // filter that stops this topic. So the link's filter and those of the further hops are checked here.
     const isStopped = !link.filter.passes(destination) || !this.#networkLinks.admits(destination, route.path);
     if (isStopped) return this.#findDetour(message, broker);
     if (link.passes(destination, bytes)) return link;
-    // The link does not take the message, for example for its size. Without a route of the topic itself, a parallel
-    // link to the same neighbour may.
+    // The link does not take the message, for example for its size. If the topic has a route, the message stays with
+    // that route. Otherwise another link to the same neighbour may take it.
     return topicRoute === undefined ? this.#findParallelLink(message, link) : undefined;
   }
 
   /**
-   * If the broker is a neighbour, returns the direct link to it, provided that a route of the topic uses that link or
-   * the neighbour is still announcing over it.
+   * If the broker is a neighbour, returns the direct link to it, provided that the neighbour is still announcing its
+   * routes over that link, or that a route of the topic uses the link.
    *
-   * A neighbour's messages must not begin on a detour only because its announcement is incomplete, or later messages on
-   * the direct link would overtake them. Routes arrive over a new link in this order, possibly in several parts:
+   * This keeps the order of messages. For example, this broker is Paris, and Lyon wants /topic/a. Paris reaches Lyon
+   * through Nice, and over a direct link that has just connected:
    *
-   * 1. Each broker's route for replies, its demand for temporary destinations.
-   * 2. The remaining routes, broker by broker, with each broker's general route as its last. The neighbour's own routes
-   *    follow those that it passes on, so its demand for a topic may arrive sooner over a detour.
+   * 1. The direct link brings Lyon's reply route, so Paris knows that Lyon is a neighbour.
+   * 2. Lyon's route for /topic/a arrives through Nice, and is the topic's only route so far.
+   * 3. The direct link brings the shorter route for /topic/a, and at last Lyon's general route.
+   *
+   * If a message went through Nice after step 2, the messages on the direct link could overtake it after step 3.
    */
   #findPreferredDirectLink(
     host: string,
     { broker, route: brokerRoute }: FoundRoute,
     topicRoutes: readonly FoundRoute[],
   ): LinkCapacity | undefined {
-    const forReplies = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
-    const isNeighbour = forReplies?.route.path.length === 1;
+    const replyRoute = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+    const isNeighbour = replyRoute?.route.path.length === 1;
     if (!isNeighbour) return undefined;
-    const { link } = forReplies;
-    const hasAnnouncedAll = isPresence(brokerRoute.destination) && brokerRoute.path.length === 1;
-    const isPreferred = !hasAnnouncedAll || topicRoutes.some((found) => found.broker === broker && found.link === link);
+    const { link } = replyRoute;
+    // The announcement ends when the general route arrives directly, with a path of one hop.
+    const isStillAnnouncing = !isPresence(brokerRoute.destination) || brokerRoute.path.length !== 1;
+    if (isStillAnnouncing) return this.#links.get(link);
+    const isPreferred = topicRoutes.some((found) => found.broker === broker && found.link === link);
     return isPreferred ? this.#links.get(link) : undefined;
   }
 
-  /** Returns the link that begins the shortest way to the broker on which all filters admit the message. */
+  /** Returns the first link of the shortest chain of links to the broker on which all filters admit the message. */
   #findDetour(message: TopicMessage, broker: string): LinkCapacity | undefined {
     return this.#networkLinks
       .linksTo(message.destination, broker, message.path)
@@ -262,7 +268,7 @@ export class MessageRouter {
   }
 }
 
-/** For a link that no route names, and that may therefore be down. */
+/** Also checks `isSending`, because a link that was not found through a route may be down. */
 function takesNow(link: LinkCapacity, { destination, bytes }: TopicMessage): boolean {
   return link.isSending && link.passes(destination, bytes);
 }

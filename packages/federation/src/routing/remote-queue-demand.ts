@@ -23,8 +23,8 @@ import type { MessageRouter } from './message-router.ts';
  * only what no consumer has capacity for.
  */
 const staticDistance = 1000;
-/** Queues that are resumed in one turn, of all that wait for the same link or pattern. */
-const resumedPerTurnMax = 100;
+/** Of the queues that wait for the same window or pattern, one call of `takeResumed` returns at most this many. */
+const resumedPerCallMax = 100;
 /** The selector of a consumer that takes all messages. */
 const selectsAll = '';
 
@@ -33,16 +33,10 @@ const freeWindow = Symbol('free window');
 type WaitReason = string | typeof freeWindow;
 
 export interface RemoteQueueDemandParts {
-  /**
-   * `routesFor` returns the routes that match a queue, including those of patterns, and `routesNamed` those with
-   * exactly that name. Each comes with its `broker`, and the `link` with which its path begins.
-   */
+  /** `routesFor` includes the routes of patterns that match a queue. `routesNamed` takes an exact name. */
   readonly demand: NetworkDemand;
   readonly router: MessageRouter;
-  /**
-   * By name. A link's `window.isOpen` is the limit on bytes, and `freeWindow` the number of messages that it can still
-   * take. `passes` checks its filter, its limit on a message's size, and that the queue's lane is not held.
-   */
+  /** By name. */
   readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
   /** False: the link has the same rank as local clients. */
   readonly prefersLocal: (link: string) => boolean;
@@ -58,12 +52,11 @@ export interface RemoteQueueDemandParts {
  * message now. For that, a link needs *credit* from the receiver for the queue or for a matching pattern, and a free
  * *window*, which is the sender's own limit on unconfirmed messages.
  *
- * *Demand* says that a broker wants a queue or pattern, and a *route* is demand with the path to that broker. A *lane*
- * is the messages of one destination on a link. After a refusal, it is *held* for a pause, and then sends in small
- * *rounds*.
+ * A *route* says that a broker wants a queue or pattern, and has the path to that broker. A *lane* is the messages of
+ * one destination on a link. After the receiver has refused a message, its lane pauses, and then sends in small rounds.
  *
- * Invariant: a queue that was turned away is named by `takeResumed` once the link can take its messages, because the
- * dispatcher does not ask again by itself.
+ * Invariant: if `hasCapacity` was false for a queue, `takeResumed` returns that queue once the link can take its
+ * messages. The dispatcher does not ask again by itself.
  *
  * For example, a worker at Lyon subscribes to /queue/jobs.>, so all matching queues share the credit of that pattern:
  *
@@ -74,7 +67,7 @@ export interface RemoteQueueDemandParts {
 export class RemoteQueueDemand implements RemoteDemand {
   readonly #parts: RemoteQueueDemandParts;
   /**
-   * The queues that wait, by link and then by what they wait for. Each set is in the order of the queues' turns. No
+   * The queues that wait, by link and then by what they wait for. Each set is in the order of resumption. No
    * inner map or set is empty.
    *
    * A queue that waits for the credit of its own name needs no entry, because the grant names it (`resume`).
@@ -92,7 +85,7 @@ export class RemoteQueueDemand implements RemoteDemand {
   consumersFor(queue: string): readonly RemoteConsumer[] {
     const { demand, links } = this.#parts;
     const routes = demand.routesFor(queue);
-    // A broker with an exclusive consumer announces a *claim*, and all brokers agree on the claim that wins.
+    // If the queue has exclusive consumers at several brokers, all brokers agree on the one that gets its messages.
     const exclusiveLink = demand.claims.findExclusive(queue)?.link;
     return [...links.values()].flatMap((link): RemoteConsumer[] => {
       const { name, peer, messageBytesMax: bytesMax } = link;
@@ -110,6 +103,7 @@ export class RemoteQueueDemand implements RemoteDemand {
           selectors: isStatic || selectors.includes(selectsAll) ? null : selectors,
           distance: this.#distanceOf(name, behind, isStatic),
           exclusive: name === exclusiveLink,
+          // The queue is bound to topics here and at all these brokers, so each broker has its own copies.
           hasOwnCopies: !isStatic && allCollect && this.#parts.isDeclared(queue),
         },
       ];
@@ -132,6 +126,7 @@ export class RemoteQueueDemand implements RemoteDemand {
     return this.#linkTowards(broker, host)?.isBusy(this.#parts.now()) === true;
   }
 
+  /** Whether the topic's message could leave for the broker now, ahead of other topics that were refused lately. */
   passesRefused(topic: string, broker: string): boolean {
     const link = this.#linkTowards(broker, hostOf(topic));
     if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
@@ -149,17 +144,17 @@ export class RemoteQueueDemand implements RemoteDemand {
       return false;
     }
     if (router.hasCapacity(queue, link, nowMs)) return true;
-    // If the link stops the queue itself, for example because its lane is held, more credit would not help.
+    // If the link stops the queue itself, by its filter or because the lane pauses, more credit would not help.
     if (link.passes(queue, anySize)) this.#blockForPatterns(name, queue);
     return false;
   }
 
-  /** True if messages of the queue wait because the link is busy. */
+  /** True if messages of the queue wait for the link's window. */
   waitsForLink(queue: string, link: string): boolean {
     return this.#blocked.get(link)?.get(freeWindow)?.has(queue) === true;
   }
 
-  /** True if any queue waits because the link is busy. */
+  /** True if any queue waits for the link's window. */
   isAwaited(link: string): boolean {
     return this.#blocked.get(link)?.has(freeWindow) === true;
   }
@@ -169,7 +164,7 @@ export class RemoteQueueDemand implements RemoteDemand {
     this.#resumed.push([queue, link]);
   }
 
-  /** Returns queues for which links may have credit again. If there are any, call it again in the next turn. */
+  /** Returns queues for which links may have capacity again. If there are any, call it again in the next turn. */
   takeResumed(): readonly QueueOnLink[] {
     for (const [name, byReason] of this.#blocked) {
       const link = this.#parts.links.get(name);
@@ -191,6 +186,7 @@ export class RemoteQueueDemand implements RemoteDemand {
     return this.#parts.router.routeQueueMessage(message, link, nowMs);
   }
 
+  /** Whether the link would take the message if it had credit. A route without `selectors` wants all messages. */
   isWantedBehind({ destination, bytes, selects }: OfferedMessage, name: string): boolean {
     const { demand, links } = this.#parts;
     if (links.get(name)?.passes(destination, bytes) !== true) return false;
@@ -203,6 +199,7 @@ export class RemoteQueueDemand implements RemoteDemand {
     const link = this.#parts.links.get(name)!;
     const nowMs = this.#parts.now();
     // A message counts against the credit, the window, and the round of its lane if that is recovering from a refusal.
+    // `unaddressed`: unlike a topic's message, a queue's message names no receiving broker.
     link.reserve(creditKey, bytes, nowMs);
     link.window.reserve(bytes, nowMs);
     link.lanes.spend(destination, unaddressed);
@@ -238,12 +235,12 @@ export class RemoteQueueDemand implements RemoteDemand {
   }
 
   #resumeSome(link: string, queues: Set<string>): void {
-    // The first queue may use all the capacity, so they take turns.
+    // The first queue may use all the capacity, so the queue that was served last goes to the back.
     const last = this.#lastServed.get(link);
     if (last !== undefined && queues.delete(last)) queues.add(last);
     let count = 0;
     for (const queue of queues) {
-      if (count++ === resumedPerTurnMax) return;
+      if (count++ === resumedPerCallMax) return;
       queues.delete(queue);
       this.resume(queue, link);
     }

@@ -22,19 +22,21 @@ export function forwardQueueIn(host: string, broker: string): string {
   return forwardQueueName(inHost(host, temporaryDestinationDemand), broker);
 }
 
-/** Whether the interest is of a former cluster whose messages are kept. The present cluster cannot change or end it. */
+/** Whether the interest is of a former cluster whose messages are kept: see `ReplacedBrokers`. */
 export function isKeptInterest(
   { kept }: MasterForwards,
   { destination, broker, durable, since }: RemoteInterest,
 ): boolean {
   if (kept.size === 0 || !durable) return false;
-  const [announcedIn] = since;
+  const [announcingIncarnation] = since;
   const newCluster = kept.get(forwardQueueName(destination, broker));
-  return newCluster !== undefined && announcedIn < newCluster.incarnation;
+  return newCluster !== undefined && announcingIncarnation < newCluster.incarnation;
 }
 
-/** The first incarnation of a broker that announces none. No interest is older. */
+/** Stands for the founding of a broker that announces none. No interest is older, so none is of a former cluster. */
 const unknownFounding = 0;
+/** As the incarnation for `MasterForwards.keep`, it ends the keeping. */
+const keepsNothing = 0;
 
 /** `listEnded` reports a broker for this long. */
 const reportedMs = 600_000;
@@ -56,10 +58,11 @@ interface NewCluster {
 }
 
 /**
- * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). The backlog is its
- * *forward queue*, which collects the topics for which the log has an *interest* of that broker. A broker's
- * *incarnation* is a number that rises when it loses data, and it announces the first one of its present data. For
- * example:
+ * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). The backlog is in that
+ * broker's *forward queue*. It has the messages of the topics that the broker wants according to the log (*interests*).
+ *
+ * A broker's *incarnation* is a number that rises when it loses data. Its *founding* is the incarnation with which it
+ * began on empty data, and is part of its announcements. For example:
  *
  * 1. Lyon has subscribed durably as incarnation 100, and goes down. 200 messages wait for it.
  * 2. Lyon starts without its volume, and announces that it was founded as incarnation 150. The new cluster cannot know
@@ -68,13 +71,13 @@ interface NewCluster {
  * 3. Lyon starts with its volume, and announces that it was founded as incarnation 100. It gets the 200 messages, and
  *    all others that still wait.
  *
- * A `Founding` in `forwards.kept` records step 2: `incarnation` is 150, and the messages up to the log position
- * `through` are kept. An interest's `since[0]` is the incarnation that has announced it. If the volume is lost for
- * good, an operator replaces step 3 by `handOver` or `discard`.
+ * In step 2, `forwards.kept` gets a `Founding` for the queue. Its `incarnation` is 150, and the messages up to its log
+ * position `through` are kept. If the volume is lost for good, an operator replaces step 3 by `handOver` or `discard`.
  *
- * Invariant: a message that has waited for the former cluster reaches a cluster that announces a later founding only
- * by an operator's command. A broker announces no founding if it continues other data after an import, a restore or a
- * repair, or does not know its founding. It has then not shown that it began empty, and counts as the former cluster.
+ * Invariant: only an operator's command gives the former cluster's messages to a cluster with a later founding.
+ *
+ * A broker announces no founding after an import, a restore or a repair, or if it does not know its founding. Such a
+ * broker has not shown that it began empty, so it counts as the former cluster.
  */
 export class ReplacedBrokers {
   readonly #forwards: MasterForwards;
@@ -100,15 +103,15 @@ export class ReplacedBrokers {
   update(changes: readonly DemandChange[], nowMs: number): readonly DemandChange[] {
     const toRelease = new Set<string>();
     for (const { destination, broker } of changes) {
-      // Only two announced routes name a broker's first incarnation: that to the broker itself (its *presence*), and
-      // that for its temporary destinations. A queue is thus examined only when one of these changes.
+      // Only two routes carry a broker's founding: the route to the broker itself (`isPresence`), and the route for its
+      // temporary destinations.
       if (!isPresence(destination) && plainName(destination) !== temporaryDestinationDemand) continue;
       const host = hostOf(destination);
       const queue = forwardQueueIn(host, broker);
       const founded = this.#findFounding(broker, host);
       if (founded === null || !this.#needsDecision(queue, founded)) continue;
-      // A durable interest from before the founding belongs to a former cluster. Without one, the connected cluster is
-      // the one for which the messages wait.
+      // `since[0]` is the incarnation that has announced the interest. If that is before the founding, the interest
+      // belongs to a former cluster. Without such an interest, the messages wait for the connected cluster itself.
       const formerTopics = this.#interests.durableOf(broker, host).filter(({ since }) => since[0] < founded).length;
       if (formerTopics > 0) this.#handleNewCluster(queue, founded, formerTopics, nowMs);
       else if (this.#forwards.kept.has(queue)) toRelease.add(queue);
@@ -124,8 +127,8 @@ export class ReplacedBrokers {
     if (kept === undefined) return false;
     // A *route* is demand that the connected cluster announces now, and `want` describes its subscribers.
     const routes = this.#demand.routesFor(destination).filter((found) => found.broker === broker);
-    // A later message goes to the new cluster if that wants it, or if it is a reply to a temporary destination. An
-    // older one needs a hand-over.
+    // A message from after the new cluster's arrival goes there if that cluster wants its topic, or if it is a reply to
+    // a temporary destination. An older message needs a hand-over.
     if (position > kept.through) return routes.length === 0 && !isTemporary(destination);
     const handedOver = this.#handedOver.get(kept);
     return !routes.some(({ route }) => route.want?.durable === true && handedOver?.has(route.destination) === true);
@@ -165,14 +168,15 @@ export class ReplacedBrokers {
     this.#discarded.add(queue);
   }
 
-  /** Whether the announced founding can begin or end the keeping, or is news for `listEnded`. */
+  /** Whether `update` must look at the announced founding, because it may be news. */
   #needsDecision(queue: string, founded: number): boolean {
-    // `mayRemove` permits deleting messages from forward queues, which `discard` needs in order to end the keeping. It
-    // is false only until the log has the entry `beginForwardQueues`, which the broker's first link causes.
+    // Keeping must not begin while `discard` could not delete messages. That is so only until the log has the entry
+    // `beginForwardQueues`, which the broker's first link causes.
     if (!this.#forwards.mayRemove) return false;
     const isRecorded = founded === this.#forwards.kept.get(queue)?.incarnation;
     if (isRecorded) return false;
     if (this.#forwards.holdsMessages(queue)) return true;
+    // With an empty queue, the founding matters only to `listEnded`, which notes each new cluster once.
     return founded !== unknownFounding && founded !== this.#newClusters.get(queue)?.founded;
   }
 
@@ -188,14 +192,13 @@ export class ReplacedBrokers {
 
   /** Returns the broker's durable interests, which the synchronizer must examine again. */
   #stopKeeping(queue: string): readonly RemoteInterest[] {
-    // The incarnation 0 deletes the `Founding`.
-    this.#forwards.keep(queue, 0);
+    this.#forwards.keep(queue, keepsNothing);
     this.#discarded.delete(queue);
     this.#interests.recheck();
     return this.#interests.durableOf(bareName(queue), hostOf(queue));
   }
 
-  /** Returns the first incarnation that the broker has last announced; null: it can't be reached. */
+  /** Returns the founding that the broker has last announced; null: the broker can't be reached. */
   #findFounding(broker: string, host: string): number | null {
     const destinations = [presenceIn(host), inHost(host, temporaryDestinationDemand)];
     const [latest] = destinations
@@ -207,6 +210,8 @@ export class ReplacedBrokers {
   /** Whether nothing is left to keep: the queue is empty, or `discard` has deleted its messages up to `through`. */
   #hasNothingToKeep(queue: string, through: number): boolean {
     if (!this.#forwards.holdsMessages(queue)) return true;
-    return this.#discarded.has(queue) && (this.#forwards.next(queue, 0)?.position ?? Infinity) > through;
+    if (!this.#discarded.has(queue)) return false;
+    const firstPosition = this.#forwards.next(queue, 0)?.position ?? Infinity;
+    return firstPosition > through;
   }
 }

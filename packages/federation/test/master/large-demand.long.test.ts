@@ -84,7 +84,12 @@ t.test('a neighbour learns of the end of a topic that is forgotten while its cha
 
 t.test('the routes of a broken link and their interests end in parts', async (t) => {
   const demand = demandOf('a');
-  const noRules = { hasFilters: () => false, isCutOff: () => false, isKept: () => false, isAnnouncing: () => false };
+  const noRules = {
+    hasFilters: () => false,
+    isCutOff: () => false,
+    isOfFormerCluster: () => false,
+    isAnnouncing: () => false,
+  };
   const interests = new InterestSynchronizer(demand, [], 100, 0, noRules);
   const set = namesOf('topic', 2500).map(
     (destination) => ({ destination, want, since: [1, 1, 1], path: ['b'] }) as const,

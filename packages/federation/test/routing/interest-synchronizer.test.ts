@@ -6,7 +6,12 @@ import { NetworkDemand } from '../../src/demand/network-demand.ts';
 import { InterestSynchronizer } from '../../src/routing/interest-synchronizer.ts';
 
 const holdMs = 1000;
-const noRules = { hasFilters: () => false, isCutOff: () => false, isKept: () => false, isAnnouncing: () => false };
+const noRules = {
+  hasFilters: () => false,
+  isCutOff: () => false,
+  isOfFormerCluster: () => false,
+  isAnnouncing: () => false,
+};
 
 /** Broker `a`, which reaches broker `c` over a link to `b`. */
 class Bench {
