@@ -28,19 +28,21 @@ interface SeriesProposals {
 }
 
 /**
- * Proposes the entries about links, with redundancy for the repair of a damaged log. An intact log never uses it.
+ * Proposes the log entries about links. It adds redundant data, which only the repair of a damaged log reads.
  *
  * A link's messages have consecutive numbers, its *series*. An entry *binds* a message to the next number, and a later
- * one *settles* it with the receiver's answer. So a message's number depends on all earlier entries. If one of those is
- * lost, later messages would get other numbers than they were sent with, and a confirmation would delete the wrong one.
- * Each entry that binds or settles therefore ends with a `SeriesNote`, from which the repair (`LinkRecovery`) restores
- * the numbers. The note describes the series after all earlier entries, including those in flight:
+ * entry *settles* it with the receiver's answer. So a message's number depends on all earlier entries. If one of those
+ * entries is lost, later messages would get other numbers than they were sent with, and a confirmation would delete the
+ * wrong message.
  *
- * - `last` is the last number that they assign. For example, the applied series ends at 6, and an entry in flight binds
- *   two messages. The next note has 8, so its entry's first message is 9 even if that entry in flight is lost.
- * - `lastRefused` is at least the highest number that they settle as refused. The repair returns all bound messages up
- *   to it to their queues, as redelivered. A value that is too high can only repeat messages. One that is too low would
- *   let a refused message count as confirmed, and lose it.
+ * Each entry that binds or settles therefore ends with a `SeriesNote`, from which the repair (`LinkRecovery`) restores
+ * the numbers. The note describes the series after all earlier entries, including those that are not applied yet:
+ *
+ * - `last` is the last assigned number. For example, the applied series ends at 6, and a proposed entry binds two more
+ *   messages. The next entry's note has 8, so its first message is 9 even if the entry before it is lost.
+ * - `lastRefused` is at least the highest number that was settled as refused. The repair returns all bound messages up
+ *   to that number to their queues, as redelivered. A value that is too high can only repeat messages. A value that is
+ *   too low would let a refused message count as confirmed, and lose it.
  *
  * Two other entries have no note, and are written twice instead: `interests`, with the topics that other brokers want,
  * and `route`, with a broker's links.
@@ -63,14 +65,14 @@ export class LinkProposer {
   propose(entry: LinkEntry): boolean {
     switch (entry.type) {
       case 'openSeries':
-        return this.#noteSeriesChange(entry.link, this.#proposePlain(entry));
+        return this.#recordSeriesChange(entry.link, this.#proposePlain(entry));
       case 'bind':
       case 'bindExclusive':
       case 'bindTopic':
-        return this.#noteSeriesChange(entry.link, this.#proposeNoted(entry, entry.link));
+        return this.#recordSeriesChange(entry.link, this.#proposeWithNote(entry, entry.link));
       case 'settleSeries':
       case 'endSeries':
-        return this.#proposeNoted(entry, entry.series.link);
+        return this.#proposeWithNote(entry, entry.series.link);
       case 'interests':
       case 'route':
         return this.#proposeTwice(entry);
@@ -98,8 +100,8 @@ export class LinkProposer {
     return series === undefined ? 0 : this.#proposalsFor(series).messageCount;
   }
 
-  /** Notes the position of an entry that changes the link's series, if it `isProposed`. Passes that value on. */
-  #noteSeriesChange(link: string, isProposed: boolean): boolean {
+  /** Records the position of an entry that changes the link's series, if it was accepted. Returns `isProposed`. */
+  #recordSeriesChange(link: string, isProposed: boolean): boolean {
     // `position` is that of the last proposal.
     if (isProposed) this.#lastChanges.set(link, this.#ports.proposer.position);
     return isProposed;
@@ -134,7 +136,7 @@ export class LinkProposer {
   }
 
   /** Proposes the entry with its `SeriesNote`, which describes the series as it is after all entries in flight. */
-  #proposeNoted(entry: BindEntry | AnswerEntry, link: string): boolean {
+  #proposeWithNote(entry: BindEntry | AnswerEntry, link: string): boolean {
     const { state, proposer } = this.#ports;
     const series = state.links.bound.get(link)?.series;
     // The state has no series for the link, so there are no numbers that a note could repeat.
@@ -166,8 +168,8 @@ export class LinkProposer {
   #proposalsFor(series: BoundSeries<BoundCopy>): SeriesProposals {
     let proposed = this.#proposed.get(series);
     if (proposed === undefined) {
-      // This master does not know which of the settled numbers an earlier master has settled as refused, so it assumes
-      // that the last one was.
+      // An earlier master may have settled any number up to `series.settled` as refused. The highest one is the safe
+      // assumption.
       proposed = { binds: new Fifo(), messageCount: 0, lastRefused: series.settled };
       this.#proposed.set(series, proposed);
     }
@@ -177,9 +179,9 @@ export class LinkProposer {
   }
 
   /**
-   * Returns the *origin*, the broker that has numbered this topic message, and the numbers by which each receiving
-   * broker recognizes a repetition. They are unknown if the *forward queues*, in which it waits for these brokers, lack
-   * the message.
+   * Returns what a receiver needs to recognize a repetition of this topic message: its *origin*, the broker that has
+   * numbered it, and its number for each receiving broker. These are unknown if the message does not wait here for
+   * those brokers any more.
    */
   #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
     const forward = describeForward(this.#ports.state, position, to);

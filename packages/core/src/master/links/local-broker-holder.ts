@@ -9,15 +9,15 @@ import { LocalBroker } from './local-broker.ts';
  * the links ask for one, so that a broker without links has no cost. The links close it when they must start again, for
  * example with new settings, and then ask for a new one.
  *
- * Invariant: a `LocalBroker` begins only when all entries of earlier masters, and of the one before it, are applied.
- * The replicated state then shows all that earlier links have done.
+ * Invariant: a `LocalBroker` begins only when all entries of earlier masters, and of the previous `LocalBroker`, are
+ * applied. The replicated state then shows all that earlier links have done.
  */
 export class LocalBrokerHolder {
-  /** The last one, which may be closed; null: there is none. */
+  /** The latest `LocalBroker`, which may be closed; null: there is none. */
   current: LocalBroker | null = null;
   readonly #context: MasterContext;
   readonly #steadyMs: () => number;
-  /** The position of the first entry after the proposals of the last one that was closed; null: none was closed. */
+  /** The position of the first entry after a `LocalBroker` was last closed; null: none was closed. */
   #restartPosition: number | null = null;
 
   /** `steadyMs`: see `Timekeeping.steadyMs`. */
@@ -38,16 +38,16 @@ export class LocalBrokerHolder {
     // Null: the mastership has not proposed its first entry yet.
     const startPosition = this.#restartPosition ?? starts.startPosition;
     if (startPosition === null || state.applied < startPosition) return null;
-    // The state records the messages from other brokers under keys that include the virtual host, but only after an
-    // entry of the first master has turned that on. The keys must not change while a link is open.
+    // The keys under which the state records received messages must not change while a link is open. They change once,
+    // to include the virtual host, with the entry of `AccountStart`. A master proposes that entry if the log lacks it.
     if (!state.links.separatesHosts) return null;
     return (this.current ??= new LocalBroker(this.#context, startPosition, this.#steadyMs));
   }
 
   /**
-   * Proposes an entry that changes nothing, and only gives the new links a later `startPosition`. They put that
-   * position into their announcements, so that other brokers prefer these to those of the closed links. Null: the log
-   * accepts nothing now.
+   * Proposes an entry that changes nothing, and only gives the new links a later `startPosition`. The links put that
+   * position into their announcements, so other brokers can tell that the announcements of the closed links are older.
+   * Null: the log accepts nothing now.
    */
   #proposeEmptyEntry(): number | null {
     return this.#context.proposer.propose([linkCommand({ type: 'interests', changes: [] })]);

@@ -19,6 +19,9 @@ import { TransferAdmission } from './transfers/transfer-admission.ts';
 import { TransferReader } from './transfers/transfer-reader.ts';
 import { TransferWriter } from './transfers/transfer-writer.ts';
 
+/** The incarnation of a broker that has none yet, or whose first one is unknown. */
+const noIncarnation = 0;
+
 /**
  * This broker as its links see it: its identity, and the parts that work on its dispatcher, its limits and its log. It
  * exists only on the master, from the time when the first link asks for it, so a broker without links has no cost.
@@ -57,7 +60,7 @@ export class LocalBroker {
   readonly unstored: UnstoredMessages;
   /**
    * The log position at which this object began: that of the mastership's first entry, or of the first entry after the
-   * previous one was closed. Other brokers use it to tell newer announcements of demand from older ones.
+   * previous `LocalBroker` was closed. Other brokers use it to tell newer announcements of demand from older ones.
    */
   readonly startPosition: number;
   /** See `BrokerOptions.checksInvariants`. */
@@ -70,11 +73,10 @@ export class LocalBroker {
   /** The incarnation for which `identify` has proposed a successor; null: it has proposed none. */
   #replacedIncarnation: number | null = null;
   /**
-   * The broker's first incarnation, if this object has proposed it; else 0. It stands in for the log's note of that
-   * number (`Founding`). A new cluster can write the note only once its *feature level*, the version of the formats
-   * that all its nodes support, has risen.
+   * The broker's first incarnation, if this object has proposed it. `foundedAs` uses it until the log has its own note
+   * of that number (`Founding`). A new cluster can write that note only after it has raised its feature level.
    */
-  #firstIncarnation = 0;
+  #firstIncarnation = noIncarnation;
 
   /** `now`: see `Timekeeping.steadyMs`. */
   constructor(context: MasterContext, startPosition: number, now: () => number) {
@@ -133,9 +135,9 @@ export class LocalBroker {
    */
   identify(broker: string): LinkedBroker | null {
     const { self, numberOffset } = this.#context.state.links;
-    const hasIdentity = self.broker === broker && self.incarnation > 0;
-    // If a repair of the log was interrupted, the broker needs a new incarnation even though it has an identity. That
-    // entry finishes the repair (`LinkRecovery`).
+    const hasIdentity = self.broker === broker && self.incarnation > noIncarnation;
+    // `numberOffset` is set only during a repair of the log (`LinkRecovery`), which ends with a new incarnation. If the
+    // repair was interrupted, the broker needs that incarnation even though it has an identity.
     const isRepairUnfinished = numberOffset !== 0;
     if (hasIdentity && !isRepairUnfinished) return self;
 
@@ -145,7 +147,7 @@ export class LocalBroker {
     const isAccepted = this.propose({ type: 'setIncarnation', after: self.incarnation, self: successor });
     if (!isAccepted) return null;
     this.#replacedIncarnation = self.incarnation;
-    if (self.incarnation === 0) {
+    if (self.incarnation === noIncarnation) {
       this.#firstIncarnation = successor.incarnation;
       // This broker had no incarnation, so this is its first. `through` matters only in a note about another broker.
       this.forwards.noteFounding({ name: ownFounding, incarnation: successor.incarnation, through: 0 });
@@ -158,14 +160,15 @@ export class LocalBroker {
    * earlier incarnation came from a former cluster with the same id. It is 0 if that incarnation is unknown, or if the
    * broker continues other data after an import, a restore or a repair.
    *
-   * Read it only once, after `identify` has succeeded. The value falls to 0 as soon as an import begins. Links that
-   * read it again would act on that change before the import has brought all its subscriptions.
+   * Read it only once, after `identify` has succeeded. The value falls to 0 as soon as an import begins, but the links
+   * must not announce that before the import has brought all its subscriptions.
    */
   get foundedAs(): number {
     const { links, messages } = this.#context.state;
-    // The readers of streams name their place by an *offset*, a log position plus a base. The state notes a *jump* of
-    // that base when the broker takes over the data of another history: by an import, a restore or a repair.
-    if (messages.streams.offsets.jumps.length > 0) return 0;
+    // The offsets of streams jump when the broker takes over other data, so the jumps serve as a record of
+    // imports, restores and repairs.
+    const continuesOtherData = messages.streams.offsets.jumps.length > 0;
+    if (continuesOtherData) return noIncarnation;
     return links.foundings.get(ownFounding)?.incarnation ?? this.#firstIncarnation;
   }
 
@@ -208,8 +211,8 @@ export class LocalBroker {
 
   /**
    * Runs in each turn in which the master may dispatch, before the dispatcher gives messages to consumers. It proposes
-   * what has waited for the log, and updates the consumers that stand for links. A closed object must not propose, and
-   * only `binder` checks that itself.
+   * what has waited for the log, and updates the consumers that stand for links. After `close` it does nothing:
+   * `binder` makes that check itself.
    */
   beforeDispatch(): void {
     if (!this.isClosed) this.forwards.flush();

@@ -19,7 +19,10 @@ export interface LocalCapacity {
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
   readonly queueRoom: number;
-  /** Like `queueRoom`, for messages that only pass through to a further broker: see `capacityFor`. */
+  /**
+   * Like `queueRoom`, for messages that only pass through to a further broker. It is the room in a queue that drops its
+   * oldest messages when it is full, while `queueRoom` is the room in a queue that keeps new messages out.
+   */
   readonly transitRoom: number;
   /** Messages in the queue that no client holds; 0 for a pattern. */
   readonly waiting: number;
@@ -65,11 +68,7 @@ export class LocalCapacityTracker {
     this.#patterns.noteArrival(queue);
   }
 
-  /**
-   * Adds two limits of the queue's policy to the capacity of the consumers. `queueRoom` is the room in a queue
-   * that keeps new messages out when it is full. `transitRoom` is the room in a queue that would drop its oldest
-   * messages instead, for messages that only pass through to a further broker. A pattern has neither limit.
-   */
+  /** Returns the capacity of the consumers, with the room in the queue. The room for a pattern has no limit. */
   capacityFor(destination: string): LocalCapacity {
     const { limits, state } = this.#context;
     const queueRoom = hasWildcard(destination) ? Infinity : limits.queues.countFree(destination);
@@ -78,17 +77,14 @@ export class LocalCapacityTracker {
     return { ...this.#capacityOfConsumers(destination), queueRoom: isPaused ? 0 : queueRoom, transitRoom };
   }
 
-  /**
-   * Adds up the windows of a queue's consumers; `#patterns` answers for a pattern. A consumer's `window` has the
-   * `messages` that it holds, of at most `messagesMax`. The queue's `list` includes the held messages. `getsDeliveries`
-   * is false while the consumer's node is not attached to this master, so its capacity is not free.
-   */
+  /** Adds up the prefetch windows of a queue's consumers, each of which holds `messages` of at most `messagesMax`. */
   #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueRoom' | 'transitRoom'> {
     const arriving = this.#arriving.countFor(destination);
     if (!hasWildcard(destination)) {
       const found = this.#context.state.queues.get(destination);
       let freeCapacity = 0;
       let totalCapacity = 0;
+      // The list includes the messages that clients hold, which the loop subtracts.
       let waiting = found?.list.length ?? 0;
       for (const consumer of this.#context.dispatcher.consumersOf(destination)) {
         // Consumers that are leaving, or that stand for links, give no capacity.
@@ -98,9 +94,10 @@ export class LocalCapacityTracker {
         // Neither does a consumer on *standby*, which waits while another one is the exclusive consumer.
         if (dispatch.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
-        // Several queues can share a window. When a shared window gets capacity again, it wakes only the consumers that
-        // have called `admits` while the window was full.
+        // `admits` is called for its side effect. Several queues can share a window, and a full window later wakes only
+        // the consumers that have called `admits` meanwhile.
         const hasCapacity = window.hasCapacity || window.admits();
+        // `getsDeliveries` is false while the consumer's node is not attached to this master.
         if (getsDeliveries && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }
       return { arriving, freeCapacity, totalCapacity, waiting };

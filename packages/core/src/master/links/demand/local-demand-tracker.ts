@@ -10,6 +10,8 @@ import { PatternDemand } from './pattern-demand.ts';
 
 /** Topic messages need no credit. */
 const unlimitedCredit = null;
+/** The selector of a consumer that takes all messages. */
+const selectsAll = '';
 
 /**
  * Tells the links this broker's *demand*: the destinations that its clients want. The links ask `takeChanged` in each
@@ -17,9 +19,7 @@ const unlimitedCredit = null;
  * clients can take.
  *
  * A new master knows the clients of a node only when that node has *attached* to it. Until then, or until its lease
- * expires, the node is *awaited*. `isComplete` is false while any node is awaited. `canDispatch` is false only for the
- * queues whose messages an awaited node may hold, which its *registrations* name. Such a queue can still make *early
- * deliveries*, of messages that no earlier master can have delivered.
+ * expires, the node is *awaited*.
  *
  * Invariant: the demand for a topic or queue does not end only because the master has changed. For example, a topic's
  * only subscriber is at a node that has yet to attach. The demand stays, as *provisional*, and is looked at again when
@@ -40,7 +40,7 @@ export class LocalDemandTracker {
     this.#context = context;
     this.patterns = new PatternDemand(context, (pattern) => this.#changed.add(pattern));
     // The first `takeChanged` must return everything that may have demand. `formerTopics` are the topics that a node's
-    // clients had when the node detached.
+    // clients had when the node detached. `registrations` names the queues whose messages an awaited node may hold.
     for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const one of state.declarations.all())
@@ -121,24 +121,17 @@ export class LocalDemandTracker {
   }
 
   /**
-   * The `credit` is the number of messages that the clients can hold: the sum of their prefetch windows. Demand with
-   * the credit 0 makes other brokers send nothing, but the consumers here keep their message groups and their place as
-   * the exclusive consumer. `selectors` null: all messages are wanted.
-   *
-   * The cases, in order:
-   *
-   * 1. A declared queue has no demand, unless it only collects.
-   * 2. A pattern has that of `#demandForPattern`.
-   * 3. A queue that waits for a node has provisional demand with the credit 0.
-   * 4. A queue without consumers has none.
-   * 5. Any other queue has that of its consumers.
+   * Returns the demand for a queue or a pattern of queues. Its `credit` is the sum of the clients' prefetch windows.
+   * Demand with the credit 0 makes other brokers send nothing, but the consumers here keep their message groups and
+   * their place as the exclusive consumer. `selectors` null: all messages are wanted.
    */
   #demandForQueue(destination: string): LocalDemand | null {
-    // A declared queue normally announces no demand. If a subscription has *bound* the queue to a topic, the topic's
-    // messages are on this broker already. Any other declared queue belongs to this broker alone, and is deleted with
-    // its messages.
+    // A declared queue (`isDeclared`) normally announces no demand. If it belongs to a subscription, the topic's
+    // messages reach this broker anyway. Any other declared queue belongs to this broker alone.
     //
-    // The exception is a queue that *only collects* topics: the `topics` of its policy feed it, and it has no other
+    // The exception is a queue that *only collects*: it is declared only because its policy feeds it from `topics`. Its
+    // messages can go to workers at other brokers. If such a worker disconnects, the messages that remain at its broker
+    // must be able to come back here, which needs demand.
     // declaration. Its messages can go to workers at other brokers. If such a worker disconnects, the messages that
     // remain at its broker must be able to come back here, which needs demand.
     const collects = this.#context.state.declarations.onlyCollects(destination);
@@ -152,14 +145,14 @@ export class LocalDemandTracker {
     const consumers = [...active, ...all.filter(isFinishingInOrder)];
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
     const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
-    // The empty selector means that the consumer takes all messages.
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
-    const waitsForNode = this.#waitsForNode(destination, !selectors.has(''));
+    const wantsAll = selectors.has(selectsAll);
+    const waitsForNode = this.#waitsForNode(destination, wantsAll);
     if (waitsForNode) this.#provisional.add(destination);
     else if (consumers.length === 0) return null;
     const demand: LocalDemand = waitsForNode
       ? { credit: 0, durable: false, selectors: null, waitsForNode }
-      : { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
+      : { credit, durable: false, selectors: wantsAll ? null : [...selectors].toSorted() };
     // A collecting queue claims no exclusive consumer, because the claim would stop the workers at another broker that
     // collects its own copies.
     if (collects) return { ...demand, collects };
@@ -184,12 +177,16 @@ export class LocalDemandTracker {
   /**
    * True if the queue's demand must stand in for the unknown consumers of an awaited node. Such demand selects all
    * messages, and has credit 0. Without it, other brokers would give the groups of that node's consumers to other
-   * consumers. Such demand is not needed if the queue makes early deliveries to a known consumer that has no selector,
-   * because the demand of that consumer selects all messages too. `hasOnlySelectors`: no such consumer is known.
+   * consumers. `wantsAll`: a known consumer has no selector.
    */
-  #waitsForNode(queue: string, hasOnlySelectors: boolean): boolean {
+  #waitsForNode(queue: string, wantsAll: boolean): boolean {
     const { dispatcher } = this.#context;
-    return !dispatcher.canDispatch(queue) && (hasOnlySelectors || !dispatcher.deliversEarly(queue));
+    // No awaited node can hold messages of this queue.
+    if (dispatcher.canDispatch(queue)) return false;
+    // `deliversEarly`: the queue already delivers the messages that no earlier master can have delivered. If a known
+    // consumer wants all messages, its demand protects the groups just as well, and lets other brokers send.
+    const hasSufficientDemand = wantsAll && dispatcher.deliversEarly(queue);
+    return !hasSufficientDemand;
   }
 
   /**

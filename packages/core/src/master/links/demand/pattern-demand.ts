@@ -23,8 +23,8 @@ interface Subscribed {
 
 /**
  * The demand and the capacity of this broker's subscribers to patterns of queues, such as `/queue/orders.>`. *Demand*
- * tells other brokers that these subscribers want messages, and *capacity* is how many they can take now. A `text` is
- * such a pattern, and the nodes count its subscribers in `EdgeConnection.topics`, like those of a topic.
+ * tells other brokers that these subscribers want messages, and *capacity* is how many they can take now. A parameter
+ * `text` is such a pattern as a string.
  *
  * A pattern's demand lists the matching queues that other brokers must not send to (`except`). A new pattern needs a
  * search through all queues for that list, which can take many turns. Invariant: a pattern has no demand before its
@@ -59,16 +59,16 @@ export class PatternDemand {
 
   /** Continues the oldest unfinished search by one slice. Call it once in each turn. */
   advance(): void {
-    for (const [text, one] of this.#subscribed) {
-      if (one.search === null) continue;
-      if (this.#search(one)) this.#onChange(text);
+    for (const [text, subscribed] of this.#subscribed) {
+      if (subscribed.search === null) continue;
+      if (this.#continueSearch(subscribed)) this.#onChange(text);
       return;
     }
   }
 
   /** The queue was declared, paused or resumed, or has lost a declaration. */
   noteQueueChange(queue: string): void {
-    for (const [text, one] of this.#subscribed) if (this.#examine(one, queue)) this.#onChange(text);
+    for (const [text, subscribed] of this.#subscribed) if (this.#examine(subscribed, queue)) this.#onChange(text);
   }
 
   /** A message from another broker has been proposed for the queue. */
@@ -93,7 +93,10 @@ export class PatternDemand {
     return except.size === 0 ? demand : { ...demand, except: [...except] };
   }
 
-  /** The credit of all subscribers of the pattern, at all nodes. `connections` has one element for each node. */
+  /**
+   * The credit of all subscribers of the pattern, at all nodes. `connections` has one element for each node, whose
+   * `topics` also counts the subscribers of queue patterns.
+   */
   totalCapacityOf(text: string): number {
     let subscribers = 0;
     for (const { topics } of this.#context.connections.values()) subscribers += topics.get(text) ?? 0;
@@ -117,9 +120,8 @@ export class PatternDemand {
   }
 
   /**
-   * Counts the queue's messages that consumers hold or will get. If messages wait although a consumer has capacity,
-   * that consumer has passed over them, and they do not count. Nor do the waiting messages of a paused queue.
-   * `inFlight` counts only the held messages, and `list` all of them.
+   * Counts the queue's messages that consumers hold or will get. That is normally the whole queue. But only the held
+   * messages count if the queue is paused, or if a client is idle and has therefore passed over the waiting messages.
    */
   #countDeliverable(name: string): number {
     const { state, dispatcher } = this.#context;
@@ -153,7 +155,7 @@ export class PatternDemand {
 
   #add(text: string): Subscribed {
     const pattern = DestinationPattern.parse(text);
-    const one: Subscribed = {
+    const subscribed: Subscribed = {
       pattern,
       queuesWithTransfers: new Set(),
       except: new Set(),
@@ -161,9 +163,9 @@ export class PatternDemand {
     };
     // Searches run one at a time, so that many new patterns do not make one turn long.
     const mayStart = !this.isSearching;
-    this.#subscribed.set(text, one);
-    if (mayStart) this.#search(one);
-    return one;
+    this.#subscribed.set(text, subscribed);
+    if (mayStart) this.#continueSearch(subscribed);
+    return subscribed;
   }
 
   /** Yields the names that may match. Null is a step of the search that has found none. */
@@ -174,21 +176,21 @@ export class PatternDemand {
     for (const { queue } of declarations.all()) yield queue;
   }
 
-  /** Returns true if the search has ended. */
-  #search(one: Subscribed): boolean {
-    for (let examined = 0; one.search !== null && examined < examinedPerTurn; examined++) {
-      const next = one.search.next();
-      if (next.done === true) one.search = null;
-      else if (next.value !== null) this.#examine(one, next.value);
+  /** Examines the next slice of names. Returns true if the search has ended. */
+  #continueSearch(subscribed: Subscribed): boolean {
+    for (let examined = 0; subscribed.search !== null && examined < examinedPerTurn; examined++) {
+      const next = subscribed.search.next();
+      if (next.done === true) subscribed.search = null;
+      else if (next.value !== null) this.#examine(subscribed, next.value);
     }
-    return one.search === null;
+    return subscribed.search === null;
   }
 
-  /** Returns true if `except` has changed. */
+  /** Adds the queue to `except`, or removes it, according to its present state. True: `except` has changed. */
   #examine({ pattern, except }: Subscribed, queue: string): boolean {
     const { declarations, queues } = this.#context.state;
-    // `keeps`: the queue is declared.
-    const isClosed = declarations.keeps(queue) || queues.get(queue)?.paused === true;
+    const isDeclared = declarations.keeps(queue);
+    const isClosed = isDeclared || queues.get(queue)?.paused === true;
     if (!isClosed) return except.delete(queue);
     if (except.has(queue) || pattern?.covers(queue) !== true) return false;
     except.add(queue);

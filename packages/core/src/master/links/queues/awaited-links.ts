@@ -16,7 +16,7 @@ export const linkPatienceMs = 10_000;
  * the link to Lyon is up and has its group back, or until `linkPatienceMs` has passed.
  */
 export class AwaitedLinks {
-  /** The links that were awaited in vain, and are still down. `QueueBinder` removes those that the log has forgotten. */
+  /** The links that were awaited in vain, and are still down. `QueueBinder` logs that, and then empties the set. */
   readonly missing: Set<string> = new Set();
   /** The keys of the message groups, by queue and then link. A queue waits exactly while it has an entry. */
   readonly #byQueue = new Map<string, Map<string, number[]>>();

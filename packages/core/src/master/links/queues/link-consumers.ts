@@ -24,7 +24,7 @@ import type {
   RemoteDemand,
 } from './remote-demand.ts';
 
-/** For demand at a distance. It is lower than every client's priority, so local consumers with capacity come first. */
+/** Below every client's priority. A link's priority is this less its distance, so local consumers come first. */
 const lowestPriority = -1_000_000_000;
 /** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
 const exclusivePriority = Number.MAX_SAFE_INTEGER;
@@ -44,7 +44,7 @@ export interface LinkConsumersPorts {
   readonly dispatcher: Dispatcher;
   readonly queues: ReadonlyMap<string, Queue>;
   /** The queue belongs to one connection of this broker: its messages stay on this broker. */
-  readonly isExclusive: (queue: string) => boolean;
+  readonly isOwnedByConnection: (queue: string) => boolean;
   readonly filterOf: (selector: string) => MessageFilter;
   /** The messages that pause, because a neighbour has refused them for their size. */
   readonly refused: RefusedMessages;
@@ -77,7 +77,7 @@ interface LinkConsumer {
    * have the demand. With `selectors` null, they want all messages.
    */
   remote: RemoteConsumer;
-  /** The credit for the message that the consumer's filter has just accepted. */
+  /** The credit for the message that `#matches` has just accepted. */
   chosen: ChosenLinkCredit | null;
   /** When a broker behind the link became unreachable; null: the consumer waits for no broker. */
   unreachableSinceMs: number | null;
@@ -93,29 +93,21 @@ interface LinkConsumer {
 }
 
 /**
- * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. *Demand* says
- * that a broker wants the messages of a queue. Messages for links are thereby chosen like those for any consumer: a
- * link can own a group, or be the exclusive consumer.
- *
- * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#matches`). If the
- * message then goes to the link, `deliver` follows at once and uses the credit that `#matches` has chosen.
- * `QueueBinder` then collects the messages (`takeAssigned`), and proposes to *bind* them: the log moves them from their
- * queues to the link.
- *
- * Of a queue's `dispatch`, this class uses two parts. `line` has the consumers that may receive: `start` lets one
- * receive, and `update` also offers it all messages again. `picker` finds a consumer's next message, and knows which
- * consumer owns each message group.
+ * Represents the *demand* of linked brokers, their wish for a queue's messages, in the dispatcher. Each queue has one
+ * consumer for each link with demand. So the dispatcher treats a link like any consumer: it can be the queue's
+ * exclusive consumer, or *own* a message group, whose messages must all go to one consumer.
  *
  * For example, /queue/jobs has a worker here and one at Lyon. The local worker ranks first. While its prefetch window
  * is full, the link's consumer gets the messages, as far as Lyon has granted *credit*: a number of messages that it
- * accepts.
+ * accepts. Each message takes these steps:
  *
- * The dispatcher takes a selector's no as final, and does not offer that message again. A link's no can be temporary.
- * Invariant: each temporary no sets a timer that has the message offered again (`#retryLater`, `examineAt`), and each
- * change of the demand does the same at once (`#update`).
+ * 1. The dispatcher asks the link's consumer whether it takes the message, as if it evaluated a selector (`#matches`).
+ * 2. After a yes, `deliver` follows at once, and uses the credit that `#matches` has chosen.
+ * 3. `QueueBinder` collects the message (`takeAssigned`), and logs that it moves from its queue to the link.
  *
- * The messages of a *group* must all go to one consumer, which *owns* the group. An *exclusive consumer* gets all
- * messages of its queue.
+ * The dispatcher takes a selector's no as final, and does not offer that message again. But a link's no can be
+ * temporary. Invariant: after a temporary no, a timer has the message offered again (`#retryLater`, `examineAt`). After
+ * a change of the demand, all messages are offered again at once (`#update`).
  */
 export class LinkConsumers implements ConsumerNode {
   /** Empty, because these consumers are not local clients. */
@@ -256,14 +248,14 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * Any change of the demand has all messages offered to the link again, because it may now take some that it has
-   * declined.
+   * Applies the new demand. If it differs, `line.update` has all messages offered to the link again, because the link
+   * may take some that it has declined. Otherwise `line.start` only lets the consumer receive.
    */
   #update(known: LinkConsumer, remote: RemoteConsumer): void {
     const { consumer } = known;
     const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
-    // Other consumers have left the messages of the link's groups to it, because its old selectors matched them. They
-    // must ask again. This call only marks those messages, and the search that uses the new selectors runs later.
+    // Other consumers have skipped the messages of the link's groups, because the link's old selectors matched them.
+    // These messages are marked here, and are offered again later, when the new selectors are in place.
     if (String(remote.selectors) !== String(known.remote.selectors))
       consumer.dispatch.picker.offerGroupsAgain(consumer);
     known.remote = remote;
@@ -283,18 +275,18 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * True while the link's consumer must stay although its demand is gone, for `linkPatienceMs` at most. The demand has
-   * vanished because a broker became unreachable, so the clients there may still hold messages of the consumer's
-   * groups, or messages that they have got as the queue's exclusive consumer.
+   * True while the link's consumer must stay although its demand is gone, for `linkPatienceMs` at most. If a broker has
+   * only become unreachable, its clients may still hold messages. Later messages of the same group, or of a queue with
+   * an exclusive consumer there, must not go to another consumer meanwhile.
    *
    * `next` is the new demand; undefined: there is none.
    */
   #mustWaitForBroker({ consumer, remote, hasWaitExpired }: LinkConsumer, next: RemoteConsumer | undefined): boolean {
+    if (hasWaitExpired) return false;
+    const losesExclusivePlace = remote.exclusive && next?.exclusive !== true;
     // `hasGroups` is true once any message of the queue has had a group, even if this link owns none.
-    const losesOwnership = remote.exclusive
-      ? next?.exclusive !== true
-      : next === undefined && consumer.dispatch.picker.hasGroups;
-    if (!losesOwnership || hasWaitExpired) return false;
+    const mayLoseGroups = next === undefined && consumer.dispatch.picker.hasGroups;
+    if (!losesExclusivePlace && !mayLoseGroups) return false;
     const host = hostOf(consumer.dispatch.queue.name);
     return remote.brokers.some((broker) => !this.#remoteDemand.isReachable(broker, host));
   }
@@ -314,9 +306,11 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * The link's filter, for the message at which the queue's list stands. If the dispatcher searches a message for this
-   * link, true means that the link takes it now, with the credit in `chosen`. If it searches for another consumer, it
-   * has met a message of a group that this link owns, and true means that the message must wait for the link.
+   * The link's answer to a message. The cursor of the queue's `list` is on that message. The dispatcher asks in two
+   * situations:
+   *
+   * - It seeks a message for this link. True: the link takes the message now, with the credit in `chosen`.
+   * - It seeks one for another consumer, but this link owns the message's group. True: the message waits for the link.
    */
   #matches(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
     const { consumer, remote } = known;
@@ -327,20 +321,21 @@ export class LinkConsumers implements ConsumerNode {
     if (size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     // `path` lists the brokers that the message has passed.
     const { path, arrivedMs } = readOriginInQueue(message);
-    // The queue behind the link collects the same topics, so it has its own copy of a message that began here.
+    // The queue behind the link is bound to the same topics, so it has its own copy of a message that began here.
     if (remote.hasOwnCopies && path.length === 0) return false;
 
     // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
     // the peer, while a consumer here or further on takes the others, two consumers would share the group.
     const hasGroup = group !== 0;
     const splitsGroup = hasGroup && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
-    // The other consumer may leave, and the queue may stop being exclusive. Neither changes the link's demand, so only
-    // a timer can have the message offered again.
-    if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
+    // Both reasons can pass: the other consumer may leave, and the queue may stop belonging to one connection. Neither
+    // event changes the link's demand, so only a timer can have the message offered again.
+    if (splitsGroup || this.#ports.isOwnedByConnection(name)) return this.#retryLater(known);
 
     const offered = { destination: name, path, arrivedMs, bytes: size, selects };
     // A message pauses if the peer has lately refused it for its size.
     const pausedUntilMs = this.#ports.refused.findRetryMs(name, position, remote.peer);
+    // The choice is the credit to use, a time before which the link does not take the message, or null for no.
     const choice: LinkChoice = pausedUntilMs ?? this.#remoteDemand.choose(offered, remote.link);
     const isPostponed = typeof choice === 'number';
     if (isPostponed) {
@@ -361,9 +356,9 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * Whether a message of the link's group must wait for the link, which cannot take it now. A link that is only out of
-   * credit, or cannot send at all, keeps its group like a client with a full window. After false, the link loses the
-   * group as soon as none of its messages is in flight.
+   * The link owns the message's group, but cannot take the message now. True: the message waits, because the link only
+   * lacks credit or capacity, like a client with a full window. False: the link does not want the message, and loses
+   * the group as soon as none of the group's messages is in flight.
    */
   #keepsGroup(known: LinkConsumer, offered: OfferedMessage): boolean {
     const lacksOnlyCredit = this.#remoteDemand.isWantedBehind(offered, known.remote.link);
@@ -372,8 +367,8 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * Whether the chosen message would overtake `passedOver`, which can use the same credit by now. The link then
-   * declines the chosen message, and the retry begins with the older one.
+   * Whether the chosen message would overtake `passedOver`, an older message that can use the same credit by now. The
+   * link then declines the chosen message, and the retry begins with the older one.
    */
   #wouldOvertake({ passedOver, remote }: LinkConsumer, { creditKey }: ChosenLinkCredit): boolean {
     if (passedOver === null) return false;
@@ -423,11 +418,10 @@ export class LinkConsumers implements ConsumerNode {
   }
 }
 
-/**
- * A link with the `distance` 0 competes with the local consumers as an equal. The selector is only a name, by which the
- * dispatcher finds `filterOf` for this link.
- */
+/** The selector is only a name, by which the dispatcher finds `filterOf` for this link. */
 function attributesOf({ link, distance, exclusive }: RemoteConsumer): ConsumerAttributes {
-  const priority = exclusive ? exclusivePriority : distance === 0 ? 0 : lowestPriority - distance;
+  // A link with the `distance` 0 has a client's default priority, and so competes with local consumers as an equal.
+  const priorityByDistance = distance === 0 ? 0 : lowestPriority - distance;
+  const priority = exclusive ? exclusivePriority : priorityByDistance;
   return { ...noConsumerAttributes, priority, exclusive, selector: linkSelectorPrefix + link };
 }

@@ -21,6 +21,9 @@ const demandUpdatesPerTurn = 500;
  */
 const quickTransfersMax = 10;
 
+/** No connection has this name. */
+const noConnection = '';
+
 /** `bindExclusive` is for a link that leads to the queue's exclusive consumer. */
 type BindType = 'bind' | 'bindExclusive';
 
@@ -59,7 +62,7 @@ export class QueueBinder {
    * span turns.
    */
   readonly #searches: Iterator<void>[] = [];
-  /** The entry `keepOwners` is proposed or applied. */
+  /** The entry `keepOwners` is proposed or applied: see `#proposeKeepOwners`. */
   #hasProposedKeepOwners: boolean;
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges, localPatterns: PatternDemand) {
@@ -87,8 +90,8 @@ export class QueueBinder {
       refused: this.#refused,
       filterOf: options.filterOf,
       timers: dispatcher.timers,
-      // No connection has the empty name, so this asks whether any connection owns the queue.
-      isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
+      // A queue that any connection owns is locked for `noConnection`.
+      isOwnedByConnection: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor(noConnection, queue),
     });
     // The dispatcher adds each queue that is created or destroyed.
     dispatcher.changedQueues = this.#toUpdate;
@@ -131,8 +134,8 @@ export class QueueBinder {
 
   /** `resumed`: the queues whose links have credit again. True: there is more work, so another turn must follow. */
   handleNewCapacity(resumed: readonly QueueOnLink[]): boolean {
-    // `applyChanges` runs only before a dispatch, and a master that has no answer from a majority does not dispatch. So
-    // the consumers are updated here too.
+    // `applyChanges` updates the consumers only before a dispatch. A master that has no answer from a majority does not
+    // dispatch, so the consumers are updated here too.
     const hasUpdates = this.#toUpdate.size > 0 || this.#searches.length > 0;
     if (hasUpdates) this.#updateConsumers();
     const hasResumed = this.#linkConsumers?.resume(resumed) === true;
@@ -150,19 +153,22 @@ export class QueueBinder {
     this.#proposeKeepOwners();
     this.#forgetMissingOwners();
     this.#updateConsumers();
-    // These messages were to be bound to a link, but the message or the link's series was gone when the entry was
-    // applied. Their credit is free again.
+    // These messages were to be bound to a link. But when the entry was applied, the message was gone, or the link's
+    // series of numbers had ended. Their credit is free again.
     for (const credit of this.#changes.failedBindings.splice(0)) this.#remoteDemand.returnCredit(credit);
     for (const { queue, position, broker } of this.#changes.refusedMessages.splice(0))
       this.#handleRefused(queue, position, broker);
   }
 
-  /** The state notes which links own message groups. From this entry on, these notes outlast a restart. */
+  /**
+   * The replicated state notes which links own message groups, so that the next master can wait for these links. The
+   * entry `keepOwners`, which is needed only once, makes these notes outlast a restart.
+   */
   #proposeKeepOwners(): void {
     if (!this.#hasProposedKeepOwners) this.#hasProposedKeepOwners = this.#proposer.propose({ type: 'keepOwners' });
   }
 
-  /** Deletes the notes of the links that have stayed away, or each new master would wait for these links. */
+  /** Deletes the notes about links that have not come back in time. Otherwise each new master would wait for them. */
   #forgetMissingOwners(): void {
     const { missing } = this.#context.dispatcher.awaitedLinks;
     if (missing.size > 0 && this.#proposer.propose({ type: 'forgetOwners', links: [...missing] })) missing.clear();
@@ -172,7 +178,7 @@ export class QueueBinder {
   bindDispatched(): void {
     const dispatched = this.#linkConsumers?.takeAssigned() ?? [];
     if (dispatched.length === 0) return;
-    // `bindExclusive` lets the next master know that the link had the queue's exclusive place, and wait for it.
+    // `bindExclusive` tells the next master that the queue's exclusive consumer was behind the link.
     const byLink = new Map<string, Record<BindType, AssignedMessage[]>>();
     for (const message of dispatched) {
       if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
@@ -186,7 +192,7 @@ export class QueueBinder {
   }
 
   /**
-   * Proposes one binding. For the dispatcher, that is the link's settlement of the messages, like a client's ACK. A
+   * Proposes one entry that binds the messages. The dispatcher treats that like a client's ACK (a *settlement*). A
    * message that cannot be bound gives its credit back.
    */
   #bind(type: BindType, link: string, messages: readonly AssignedMessage[]): void {
@@ -232,9 +238,9 @@ export class QueueBinder {
   }
 
   /**
-   * Handles a message that a neighbour has refused for its size. Each refusal counts as a delivery, so the message
-   * becomes a dead letter after `maxDeliveries`, or is dropped if it is not persistent. A persistent message that can't
-   * become a dead letter stays in its queue, because no consumer has had it.
+   * Handles a message that a neighbour has refused for its size. Each refusal counts as a delivery. After
+   * `maxDeliveries`, the message is dropped or becomes a dead letter, as the queue's policy says. If neither is
+   * possible, the message stays in its queue, because no consumer has had it.
    */
   #handleRefused(queue: string, position: number, broker: string): void {
     const { options, state } = this.#context;
@@ -246,17 +252,18 @@ export class QueueBinder {
     const { count: deliveries, size, deadLetter } = list;
     // The message is not persistent, and the policy makes no dead letters of such messages.
     const endsByDrop = dropsNonPersistent(list, policy);
-    // Deliveries that ended with a lost connection are not a reason to destroy a message.
-    const isExhausted = deliveries - (endsByDrop ? list.found.lostConnections : 0) >= policy.maxDeliveries;
+    // Deliveries that ended with a lost connection are not a reason to drop a message.
+    const countedDeliveries = endsByDrop ? deliveries - list.found.lostConnections : deliveries;
+    const isExhausted = countedDeliveries >= policy.maxDeliveries;
     if (isExhausted) {
-      // A dead letter does not become one again.
-      const deadLetterQueue = deadLetter === null && policy.deadLetterQueue !== queue ? policy.deadLetterQueue : null;
+      const canBecomeDeadLetter = deadLetter === null && policy.deadLetterQueue !== queue;
+      const deadLetterQueue = canBecomeDeadLetter ? policy.deadLetterQueue : null;
       const isLeaving = endsByDrop
         ? this.#context.settlements.propose(queue, [position], 'dropped') !== null
         : deadLetterQueue !== null && this.#proposeDeadLetter(queue, position, deadLetterQueue, broker);
       if (isLeaving) return;
     }
-    // The message stays, and would be sent again at once without a pause.
+    // The message stays in its queue. `#refused` makes it pause, or it would be sent again at once.
     if (isExhausted || deliveries >= quickTransfersMax) this.#refused.add({ queue, position, broker, size });
   }
 

@@ -57,7 +57,7 @@ export class RefusedMessages {
     this.#forgetStale();
     const totals = new Map<string, OversizedMessages>();
     for (const { queue, broker, size } of this.#all.values()) {
-      const key = keyOf(queue, 0, broker);
+      const key = `${queue}\n${broker}`;
       const { messages = 0, bytesMax = 0 } = totals.get(key) ?? {};
       totals.set(key, { destination: queue, broker, messages: messages + 1, bytesMax: Math.max(bytesMax, size) });
     }
@@ -67,8 +67,10 @@ export class RefusedMessages {
   #forgetStale(): void {
     const nowMs = this.#now();
     for (const [key, { retryMs }] of this.#all) {
-      // The second condition catches a `retryMs` that lies too far ahead, because the broker's time was set back.
-      if (nowMs < retryMs + staleMs && nowMs >= retryMs - pauseMs) return;
+      const isStale = nowMs >= retryMs + staleMs;
+      // The refusal lies in the future, so the broker's time was set back.
+      const isFromFuture = nowMs < retryMs - pauseMs;
+      if (!isStale && !isFromFuture) return;
       this.#all.delete(key);
     }
   }

@@ -43,8 +43,8 @@ export interface RemoteConsumer {
   /** True if the queue's exclusive consumer is behind the link. */
   readonly exclusive: boolean;
   /**
-   * The queue collects topics both here and at all `brokers` (`LocalDemand.collects`). The link therefore takes only
-   * messages that have come from another broker, and none that were collected here.
+   * The queue is bound to topics both here and at all `brokers`, so each broker gets its own copies of their messages.
+   * The link therefore takes only messages that have come from another broker.
    */
   readonly hasOwnCopies: boolean;
 }
@@ -74,8 +74,8 @@ export interface RemoteDemand {
    */
   isLineBusy(broker: string, host: string): boolean;
   /**
-   * True if a message of this topic could leave for the broker at once, passing other topics that the next broker has
-   * refused lately. False also if no topic for that broker was refused.
+   * True if the link towards the broker has lately had other topics for that broker refused, but a message of this
+   * topic could leave at once. False if this topic was refused too, if no topic was, or if the window is full.
    */
   passesRefused(topic: string, broker: string): boolean;
   /**
@@ -90,9 +90,8 @@ export interface RemoteDemand {
   /** Uses the credit that `choose` has returned, once the message is assigned to the link. */
   reserve(chosen: ChosenLinkCredit, destination: string, bytes: number): void;
   /**
-   * Undoes `reserve` for a message that was not bound to the link after all. To *bind* a message is to log that it
-   * leaves its queue for the link. The round of its lane is not restored. `creditKey` is the queue or pattern whose
-   * credit the message has used; null: none.
+   * Undoes `reserve` for a message that does not leave its queue for the link after all. The message still counts
+   * against the round of its lane.
    */
   returnCredit(chosen: ChosenLinkCredit): void;
 }

@@ -35,32 +35,36 @@ export interface ForwardQueue {
 export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
   /** The position of the message's entry in the log, which is also its id. */
   readonly position: number;
-  /** The message has expired, or an entry that takes it from the queue is proposed. Links pass over it. */
+  /** The message has expired, or an entry that takes it from the queue is proposed. No link may take it. */
   readonly isLeaving: boolean;
 }
 
 /** Messages that one entry of `purge` removes. */
 const purgedPerEntryMax = 4000;
 
+interface Purge {
+  /** The messages at these positions, both included, remain to be deleted. */
+  readonly from: number;
+  readonly through: number;
+  /** The next step waits until the entry at this position is applied. */
+  readonly after: number;
+}
+
 /**
  * The *forward queues*, as the master's links use them. A stored topic message for another broker waits in that
- * broker's forward queue until a link takes it. A link reads the queue in the order of positions (`next`), and binds
- * the messages that it will send (`bind`).
+ * broker's forward queue until a link takes it. A link reads the queue in the order of log positions (`next`). It then
+ * *binds* the messages that it will send: an entry of the log moves them from the queue to the link.
  *
  * This class also logs the two kinds of notes that decide what may stay in the queues:
  *
- * - A `LinkList` says where the links of a broker lead, and what their filters admit. A message that no way admits is
- *   dropped (`isExcluded`).
+ * - A `LinkList` says where the links of a broker lead, and what their filters admit. A message is dropped if no chain
+ *   of links to its broker admits it (`isExcluded`).
  * - A `Founding` says that a broker was set up with empty data. For example, Lyon loses its disks and returns as a new
  *   cluster, when this log is at position 900. The founding of `/forward/lyon` then has `through` 900: the messages up
- *   to there were meant for the former cluster, and are kept back. The founding with the name `ownFounding` is about
- *   this broker itself, and belongs to no queue.
+ *   to there were meant for the former cluster, and are kept back.
  *
  * Invariant: the links see a note at once (`networkLinks`, `kept`), and `flush` proposes it until the log has accepted
  * it.
- *
- * To *bind* a message is to move it from the queue to a link, which gives it a number. A change takes effect in two
- * steps: the master *proposes* an entry of the log, and the state changes when that entry is *applied*.
  */
 export class MasterForwards {
   readonly #context: MasterContext;
@@ -69,12 +73,9 @@ export class MasterForwards {
   readonly #changes: LinkChanges;
   /** Expires messages that older versions have queued. Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
-  /** The entry `beginForwardQueues` is proposed or applied: see `#proposeBeginAndLinkLists`. */
+  /** The entry `beginForwardQueues` is proposed or applied. */
   #hasProposedBegin = false;
-  /**
-   * The `LinkList`s of all brokers, from which the possible ways between them follow. Invariant: they are those of the
-   * log, with `#newLinkLists` and the entries in flight.
-   */
+  /** The `LinkList`s of all brokers, including those that are only proposed or still wait in `#newLinkLists`. */
   readonly networkLinks: NetworkLinks = new NetworkLinks();
   /**
    * The changes of `networkLinks` that the log has not accepted yet. The map has the latest change for each link or
@@ -87,31 +88,26 @@ export class MasterForwards {
   readonly #newFoundings = new Map<string, Founding>();
   /** The position of the last entry that binds topic messages, by link. */
   readonly #lastBindings = new Map<string, number>();
-  /**
-   * The running purges, by queue. The positions from `from` to `through` remain to be deleted, and the next step waits
-   * until the entry at `after` is applied.
-   */
-  readonly #purges = new Map<string, { readonly from: number; readonly through: number; readonly after: number }>();
+  /** The running purges, by queue. */
+  readonly #purges = new Map<string, Purge>();
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges) {
     this.#context = context;
     this.#proposer = proposer;
     this.#changes = changes;
     for (const list of context.state.links.networkLinks.all.values()) this.networkLinks.set(list);
+    // `ownFounding` is about this broker itself, and belongs to no queue.
     this.kept = new Map([...context.state.links.foundings].filter(([name]) => name !== ownFounding));
   }
 
-  /**
-   * Whether `drop` and `purge` work. They do from the entry `beginForwardQueues` on, which the master proposes when the
-   * broker's first link opens.
-   */
+  /** Whether `drop` and `purge` work. */
   get mayRemove(): boolean {
     return this.#hasForwardQueues;
   }
 
   /**
-   * False until the entry `beginForwardQueues` is applied. Until then, the ordinary commands cannot remove
-   * messages from forward queues.
+   * True once the entry `beginForwardQueues` is applied, which says that all members of this broker know forward
+   * queues. The master proposes it when the broker's first link opens. Until then, no message can be dropped from them.
    */
   get #hasForwardQueues(): boolean {
     return this.#context.state.links.hasForwardQueues;
@@ -141,10 +137,7 @@ export class MasterForwards {
     return found;
   }
 
-  /**
-   * Returns the queue's first message from that position on; null: there is none. `isLeaving`: it has expired, or its
-   * binding or removal is in flight, so no link may take it.
-   */
+  /** Returns the queue's first message from that position on; null: there is none. */
   next(queue: string, from: number): WaitingForward | null {
     const list = this.#context.state.queues.get(queue)?.list;
     if (list?.findFrom(from) !== true) return null;
@@ -231,9 +224,9 @@ export class MasterForwards {
   }
 
   /**
-   * The queue's broker has come back with empty data, as a cluster whose first incarnation is `incarnation`. The
-   * queue's present messages stay for the former cluster. With 0, the queue stops keeping messages back. An
-   * *incarnation* is a number that rises when a broker loses data.
+   * Keeps the queue's present messages for its broker's former cluster, because that broker has come back with empty
+   * data. `incarnation` identifies the new cluster: it is a number that rises when a broker loses data. The
+   * incarnation 0 ends the keeping.
    */
   keep(queue: string, incarnation: number): void {
     const founding = { name: queue, incarnation, through: this.#context.proposer.position };
@@ -241,7 +234,7 @@ export class MasterForwards {
     this.noteFounding(founding);
   }
 
-  /** Proposes the founding as soon as the log accepts it. */
+  /** Proposes the founding now, or in a later `flush` if the log accepts nothing now. */
   noteFounding(founding: Founding): void {
     this.#newFoundings.set(founding.name, founding);
     this.#proposeFoundings();
@@ -281,8 +274,8 @@ export class MasterForwards {
   }
 
   /**
-   * Proposes the waiting lists, and before them, once in the life of the broker, the entry `beginForwardQueues`. That
-   * entry tells the replicas that all members know forward queues. Both wait until the broker has had a link.
+   * Proposes the waiting lists. Once in the life of the broker, `beginForwardQueues` must precede them. Nothing is
+   * proposed until the broker has had a link.
    */
   #proposeBeginAndLinkLists(): void {
     if (!this.#context.state.links.hasLinked) return;

@@ -15,7 +15,7 @@ export interface Gap {
   /** The timestamps of the first and the last message that may be missing. */
   readonly firstMs: number;
   readonly lastMs: number;
-  /** The number of links that the notice of this gap has taken. */
+  /** The number of links over which the report of this gap has come; 0: the messages were lost here. */
   readonly hops: number;
 }
 
@@ -31,8 +31,9 @@ export interface BrokerGap extends Gap {
 }
 
 /**
- * The topics of which brokers may have missed messages, with one record for each broker and virtual host. More than
- * `gapTopicsMax` topics become the pattern for all. Temporary topics and other products get no record.
+ * Remembers the topics of which other brokers may have missed messages, until those brokers can be told. It has one
+ * record for each broker and virtual host. If a record would exceed `gapTopicsMax` topics, the pattern for all topics
+ * replaces them. Temporary topics get no record, and neither do brokers of other products.
  */
 export class MissedTopics {
   /** The records that have changed. A reader removes those that it has handled. */
@@ -52,6 +53,7 @@ export class MissedTopics {
     this.#add(broker, topic, timestampMs, timestampMs, 0);
   }
 
+  /** Notes a gap that another broker has reported, or that another `MissedTopics` has collected. */
   addNotice({ broker, topics, firstMs, lastMs, hops }: Gap): void {
     for (const topic of topics) this.#add(broker, topic, firstMs, lastMs, hops);
   }
@@ -71,6 +73,7 @@ export class MissedTopics {
     const key = keyInHost(broker, host);
     let missed = this.#byKey.get(key);
     if (missed === undefined) {
+      // The oldest record makes room.
       if (this.#byKey.size === gapBrokersMax) this.delete(this.#byKey.values().next().value!);
       missed = { key, broker, host, topics: new Set(), firstMs, lastMs, hops };
       this.#byKey.set(key, missed);
@@ -90,12 +93,15 @@ export class MissedTopics {
   }
 }
 
-/** A message that a connection carries has arrived after this time, or the missing heartbeats have ended it. */
+/** After this time, a sent message has either arrived, or the connection has ended for lack of heartbeats. */
 const inTransitMs = 30_000;
 
-/** What a connection has lately carried without a confirmation, and may therefore lose when it ends. */
+/** The topics that a connection has lately carried without a confirmation, and may therefore lose when it ends. */
 export class CarriedTopics {
-  /** Two periods of `inTransitMs`, the current one last. `usedMs`: when something was last added. */
+  /**
+   * The previous and the current period. Each collects for `inTransitMs`, so together they have everything that may
+   * still be in transit. `usedMs`: when something was last added.
+   */
   #periods: { readonly topics: MissedTopics; readonly sinceMs: number; usedMs: number }[] = [];
 
   /** Returns the records to which the caller adds what the connection carries now. */

@@ -25,17 +25,17 @@ export interface UnstoredMessage {
  * The topic messages that pass links without being stored in the log. Those of local producers leave through
  * `sendPublished`. Those from links go to local subscribers (`deliver`), and on to further brokers (`relay`).
  *
+ * Within this broker, the `TopicDistribution` brings non-stored messages to all nodes in one order, and numbers them up
+ * to `last`. Those up to `completed` are confirmed by every node, or committed in the log.
+ *
  * Invariant: stored and non-stored messages reach a subscriber in the order in which the link has brought them. Suppose
  * that a link brings the stored message S1, the non-stored message N, and the stored message S2:
  *
  * - S1 is proposed at position 40. Each node of this broker delivers it when it applies that entry.
- * - N goes to the nodes at once, through the `TopicDistribution`, and would overtake S1. So it names position 40
- *   (`#lastStoredPosition`) as the entry that must come before it.
+ * - N goes to the nodes at once, and would overtake S1. So N names position 40 (`#lastStoredPosition`) as the entry
+ *   that must come before it.
  * - S2 could overtake N at a node that has not confirmed N (`#lastUnstoredNumber`). So the master first writes the
  *   unconfirmed messages to the log, and proposes S2 after them.
- *
- * The `TopicDistribution` brings topic messages to all nodes of this broker in one order, and numbers them up to
- * `last`. Those up to `completed` are confirmed by every node, or committed in the log.
  */
 export class UnstoredMessages {
   /**
@@ -87,9 +87,9 @@ export class UnstoredMessages {
     const publication = { type: 'publish', ...received } as const;
     const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
     if (options.isWitnessFull()) {
-      // A witness, a node that only stores the log, is running out of space. The distribution might write the message
-      // to the log, and the message cannot be refused. So only the attached nodes get it, unless it would overtake an
-      // earlier one.
+      // A witness, a node that only stores the log, is running out of space, so the log must not grow. The distribution
+      // might write the message to the log, and a non-stored message cannot be refused. So the message bypasses the
+      // distribution, and goes straight to the attached nodes. It is dropped if it would overtake an earlier message.
       const isInOrder = distribution.completed === distribution.last && after <= state.applied;
       if (isInOrder) topicDispatcher.publish(publication);
       else this.countDropped({ destination, timestampMs, to: [[state.links.self.broker, 0]] }, 'link-full');
@@ -121,18 +121,19 @@ export class UnstoredMessages {
   }
 
   /**
-   * Hands a non-stored topic message to the links. Null: no other broker wants it. Call it directly after the message
-   * was added to the `TopicDistribution`, which sends it to this broker's own nodes. The links hold the message back
-   * until that has ended, and learn the outcome from its `state`:
+   * Hands a local producer's non-stored topic message to the links. Null: no other broker wants it. Call it directly
+   * after adding the message to the `TopicDistribution`.
    *
-   *   distribution   `isComplete` of the result   state
-   *   running        false                        `pending`
-   *   ended          true                         `ready`: the links send it
-   *   ended          false                        `void`: the producer's node has lost its lease, and publishes the
-   *                                               message again if it returns
+   * The links hold the message back until its distribution has ended. The caller reports success by setting
+   * `isComplete` in the result, and the links read the outcome as the message's `state`:
    *
-   * The caller must therefore set `isComplete` in the same call in which the distribution completes the message, before
-   * any link asks for the state (`TopicReceiver.flush`).
+   *   distribution   `isComplete`   state
+   *   running        false          `pending`
+   *   ended          true           `ready`
+   *   ended          false          `void`
+   *
+   * So the caller must set `isComplete` in the same call in which the distribution ends. If a link asked in between, it
+   * would take the message for void.
    */
   sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
     const { state, proposer, distribution } = this.#context;

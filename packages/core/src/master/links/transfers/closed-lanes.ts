@@ -33,20 +33,23 @@ function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly s
 }
 
 /**
- * A *transfer* is a numbered message that arrives over a link, and a *lane* is the transfers of one destination for one
- * broker. This class is the receiver's memory of the lanes for which it had no room.
+ * The receiver's memory of what it has refused for lack of room. A *transfer* is a numbered message that arrives over a
+ * link, and a *lane* is the transfers of one destination for one broker.
  *
  * Invariant: no message overtakes a refused one of its lane (ADR 0061). A refusal closes the transfer's lanes, and all
- * later transfers of a closed lane are refused too. The lane opens again with a transfer that the sender marks as a
- * retry. The sender does that only when all refused messages of the lane are back in their queue.
+ * later transfers of a closed lane are refused too. Each transfer reports as `settled` up to which number its sender
+ * has processed the answers. A lane opens again in two cases:
  *
- * A refusal can also close *shared lanes*, each with all topics of a full queue (`findSharedLanes`). A retry passes
- * such a lane without opening it, because it may be the retry of another lane with the same topic. The lane opens with
- * the first transfers after its own retry, which report the refusals as settled.
+ * - A transfer of the lane is marked as a retry. The sender marks one only when all refused messages of the lane are
+ *   back in their queue.
+ * - The `settled` of any transfer has reached the lane's last refusal.
  *
- * Each transfer has a `number`, and reports as `settled` up to which number its sender has processed the answers. For
- * example, the transfer 5 is refused. 6 was sent before the sender knew that, has `settled` 4, and is held back. The
- * retry 7 has `settled` 6, and passes.
+ * For example, the transfer 5 is refused. 6 was sent before the sender knew that, has `settled` 4, and is held back.
+ * The retry 7 has `settled` 6, and passes.
+ *
+ * A queue that collects several topics needs one order across them. If it is full, the refusal also closes a *shared
+ * lane* with all these topics. Only `settled` opens a shared lane. A retry passes it without opening it, because the
+ * retry may be meant for another lane with the same topic.
  */
 export class ClosedLanes {
   /** By sender and link, which `receivedSeriesKey` joins into one key. */

@@ -12,9 +12,9 @@ import type { MasterContext } from '../../master-context.ts';
  * message. For example, a full queue collects /topic/order.>, and /topic/order.paid is refused. The result is
  * [/topic/order.>], so /topic/order.shipped waits too.
  *
- * If no queue is full, the refusal has another cause, such as a second broker to which the copy is addressed. It then
- * closes the lanes of all the message's queues with `reject-publish`. A queue that is catching up has room most of the
- * time, and would otherwise lose its order in such a moment.
+ * A queue that is not full counts only if no queue is full. The refusal then has another cause, such as a second broker
+ * to which the message is addressed, and closes the lanes of all the message's queues with `reject-publish`. Otherwise
+ * the other topics of such a queue would overtake the refused message.
  */
 export function findSharedLanes(
   { state: { declarations }, options, limits }: MasterContext,
@@ -29,7 +29,8 @@ export function findSharedLanes(
     const policy = options.policyOf(queue);
     return keepsNewMessagesOut(policy) && policy.rejectsTopics;
   });
-  // No consumer can make room for this message, so it would stop the queue's other topics for good.
+  // If the message exceeds a queue's whole limit, no consumer can make room for it. A shared lane would stay closed for
+  // good, so only the message's own topic waits.
   if (limited.some((queue) => size > options.policyOf(queue).maxBytes)) return [topic];
   const added = { messages: 1, bytes: size };
   // A link cannot be blocked like a producer, so a full queue with `whenFull: wait` refuses its messages too.

@@ -29,7 +29,7 @@ function mayShareLanes({ message }: ReceivedTransfer, { addressees }: PricedMess
 /**
  * Decides whether this broker stores a *transfer*, a numbered message from a link, or refuses it, so that the sender
  * keeps the message. The transfers of one destination for one broker form a *lane*. The topics that feed one queue also
- * form a *shared lane*.
+ * form a *shared lane*. A refusal for lack of room *closes* a lane, which then refuses later transfers too.
  *
  * A `TransferRefusal` names what is at fault: the `message` is too large, its `destination` has no room, or its
  * temporary queue is `gone`. A topic message or a reply names its receiving brokers in `to`; for a queue's message that
@@ -62,8 +62,9 @@ export class TransferAdmission {
     const limit = this.findLimit({ destination, size: headerBlock.length + body.length });
     if (limit?.code === 'too-large') return 'message';
     if (this.#isAbandoned(destination)) return 'gone';
-    // `staysAtSender` decides about an addressed message, because only its route shows which queues get it.
-    return limit === null || to.length > 0 ? null : 'destination';
+    // `staysAtSender` decides about a message that names brokers, because only routing shows which queues get it.
+    const lacksRoom = limit !== null && to.length === 0;
+    return lacksRoom ? 'destination' : null;
   }
 
   /** Returns the shared lanes that these refusals have closed, for the answer to the sender. */
@@ -76,14 +77,14 @@ export class TransferAdmission {
    * brokers want its topic.
    *
    * `route`: the destination as the log entry encodes it, which for a topic lists the queues that get the message. The
-   * result always has `addressees`, and the methods that take `priced` rely on that. `isExcluded` leaves out a broker
-   * if the links' filters stop the message on every way there.
+   * result always has `addressees`, and the methods that take `priced` rely on that.
    */
   toPriced({ destination, headerBlock, body, to, path }: ForwardedMessage, route: string): PricedMessage {
     const { links } = this.#context.state;
     const size = headerBlock.length + body.length;
     if (to.length === 0) return { destination: route, size, addressees: onlyHere };
     const brokers = to.map(([broker]) => broker);
+    // `isExcluded`: the links' filters stop the message on every way to that broker, so it needs no room for it.
     const others = brokers.filter((one) => one !== links.self.broker && !links.isExcluded(destination, one, path));
     return {
       destination: route,
@@ -92,10 +93,7 @@ export class TransferAdmission {
     };
   }
 
-  /**
-   * True if the message must be refused at present: there is no room, or it would overtake a refused one. `findShared`
-   * returns the closed shared lanes that hold the transfer back, and `holdsBack` checks its own lanes.
-   */
+  /** True if the message must be refused at present: a closed lane holds it back, or there is no room. */
   staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
     if (!marksRetries(transfer)) return this.#lacksRoom(transfer, priced);
     if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
@@ -108,8 +106,8 @@ export class TransferAdmission {
   }
 
   /**
-   * Returns the shared lanes that the transfer's refusal closes. If closed lanes have held it back, it closes these
-   * again. Otherwise it closes one for each full queue that would get the message (`findSharedLanes`).
+   * Returns the shared lanes that the transfer's refusal closes. If closed shared lanes have held the transfer back,
+   * the refusal closes the same lanes again. Otherwise it closes one for each full queue that would get the message.
    */
   #sharedLanesClosedBy(transfer: ReceivedTransfer, priced: PricedMessage): readonly string[] {
     if (transfer.refusal !== 'destination' || !mayShareLanes(transfer, priced)) return [];
@@ -117,16 +115,15 @@ export class TransferAdmission {
     return closed.length > 0 ? closed : findSharedLanes(this.#context, priced);
   }
 
-  /**
-   * `refusalOfReceived` checks the limits that keep new messages out. `refusesQueued` and `refusesTransit` concern a
-   * queue that would lose a message instead: an ordinary queue, or the *forward queue* in which messages wait for a
-   * further broker. For a queue's message, `refusalOf` has made the first check already.
-   */
   #lacksRoom({ message: { destination, to } }: ReceivedTransfer, priced: PricedMessage): boolean {
     const { limits, options } = this.#context;
     const { forwards } = limits;
+    // A queue's message has already passed the limits that keep new messages out (`refusalOf`). It is also refused if
+    // its queue would have to drop an older message, although links can make room.
     if (to.length === 0) return options.hasQueueLimits() && forwards.refusesQueued(destination, priced.size);
+    // A topic's message or a reply must pass the limits that keep new messages out.
     if (limits.refusalOfReceived(priced) !== null) return true;
+    // It is also refused if a *forward queue*, in which it would wait for a further broker, would lose a message.
     return priced.addressees!.others.some((broker) =>
       forwards.refusesTransit(forwardQueueName(destination, broker), destination, priced.size),
     );

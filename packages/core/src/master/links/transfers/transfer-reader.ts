@@ -20,8 +20,8 @@ const pathBrokersMax = 32;
 
 /**
  * Builds the messages that a link sends. A message is *bound* to the link by then: it has left its queue, and has a
- * number in the link's series. The replicated state has only its log position, so its headers and body must be read
- * from the log.
+ * number on the link. The replicated state has only its log position, so its headers and body must be read from the
+ * log.
  *
  * For example, a link wants to send the message at position 70. `toForwarded` returns null, and the link calls `read`.
  * The log then delivers the record to `handleRecords`. In the next turn, `toForwarded` returns the message.
@@ -40,32 +40,33 @@ export class TransferReader {
    * Builds the message that a link sends for a bound message. `recordNotRead` (null): call `read`, and ask again in a
    * later turn. `recordUnreadable` (undefined): the log cannot supply the message.
    *
-   * The record has the message as it arrived at this broker. `copy` adds what has happened since: in `place` for a
-   * message from an ordinary queue, or in `forward` for a message from forward queues. Exactly one of the two is set. A
-   * *forward queue* has the topic messages and replies that wait for one other broker. `place.counts` packs the number
-   * of deliveries and some flags.
+   * The record has the message as it arrived at this broker. `copy` adds what has happened since, in exactly one of two
+   * fields:
+   *
+   * - `place`, for a queue's message. `place.counts` packs the number of deliveries and some flags.
+   * - `forward`, for a topic's message or a reply, which has waited here for particular brokers.
    */
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {
     const { state } = this.#context;
     const { destination, position, forward, place } = copy;
     const record = this.#records.take(position);
     if (record === recordNotRead || record === recordUnreadable) return record;
-    // A *dead letter* is a message that was moved out of its queue. This has the reason and that queue; null: not one.
+    // If the message is a dead letter, this has the reason and its original queue.
     const storedDeadLetter = place?.traits?.deadLetter ?? null;
     const message = readMessage(record, { position, destination, deadLetter: storedDeadLetter });
 
-    // `arrival.path` lists the brokers before this one. `to` has the brokers that a topic's message is for, each with
-    // the message's number for it. `origin` is the broker that has assigned these numbers. A queue's message has
-    // neither.
+    // `arrival.path` lists the brokers before this one.
     const arrival = place === null ? readMessageOrigin(message) : readOriginInQueue(message);
     const path = [...arrival.path, state.links.self.broker].slice(-pathBrokersMax);
+    // The brokers that a topic's message is for, each with the message's number for that broker. `forward.origin` has
+    // assigned these numbers. A queue's message has no such brokers, and an empty origin.
     const to = forward?.to ?? [];
 
-    // The record of a present or former dead letter has an expiry time that does not apply any more. `place.traits` has
-    // the valid one; 0: none.
+    // A queue's message may expire at another time than its record says, for example if it is or was a dead letter.
+    // `place.traits` has the valid time; 0: never. `withExpiry` returns the same object if the time is unchanged.
     const attributes =
       place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
-    // Any other time than the record's comes from the `timeToLive` of a queue that collects a topic.
+    // `datedExpiryBit` tells the receiver that a queue's `timeToLive` has set the time, and not the producer.
     const isRedated = attributes !== message.attributes;
 
     return {
@@ -79,7 +80,7 @@ export class TransferReader {
       origin: forward?.origin ?? '',
       to,
       deliveries: deliveriesIn(place?.counts ?? 0),
-      redelivered: this.#mayBeKnown(copy, message),
+      redelivered: this.#mayBeRedelivery(copy, message),
       deadLetter: message.deadLetter,
       // A dead letter's `home` names its original queue, if that exists at only one broker, like a subscription's.
       home: storedDeadLetter === null ? null : findHome(state, storedDeadLetter.originalDestination, message),
@@ -87,7 +88,7 @@ export class TransferReader {
   }
 
   /** Whether a consumer may have had the message already. */
-  #mayBeKnown({ position, place, forward }: BoundCopy, message: ReturnType<typeof readMessage>): boolean {
+  #mayBeRedelivery({ position, place, forward }: BoundCopy, message: ReturnType<typeof readMessage>): boolean {
     // A consumer here has had the message, and has returned it.
     const wasReturned = ((place?.counts ?? 0) & returnedFlag) !== 0;
     // The other reasons concern topic messages, whose receivers recognize a repetition by its number.

@@ -36,7 +36,10 @@ const noQueues: readonly string[] = [];
  *
  * If a method returns false, nothing has happened, and the link must offer the same message again later.
  *
- * A refusal is `destination` (no room), `message` (too large) or `gone` (the temporary queue has no owner).
+ * A transfer's `refusal` names what is at fault: its `destination` has no room, the `message` is too large, or its
+ * temporary queue is `gone`.
+ *
+ * This class also logs *gaps*, which tell the subscribers of topics that they may have missed messages.
  */
 export class TransferWriter {
   readonly #context: MasterContext;
@@ -81,8 +84,8 @@ export class TransferWriter {
   }
 
   /**
-   * Like `reportGap`, for the subscribers of some topics. They get the mark behind the first and behind the last of the
-   * missed messages, whose timestamps come from another broker's clock.
+   * Like `reportGap`, for the subscribers of some topics. They get `gap:true` twice: where the missed messages begin,
+   * and after the last of them. The times come from another broker's clock, so they are capped at the present.
    */
   reportMissed({ host, topics, firstMs, lastMs }: BrokerGap): boolean {
     const nowMs = this.#context.now();
@@ -108,9 +111,6 @@ export class TransferWriter {
    *
    * `received.refusal` is the earlier result of `TransferAdmission.refusalOf`. A transfer without one can still be
    * refused here.
-   *
-   * The steps are: route a topic's message, check the room, and propose the entry. The routing may have to wait, and so
-   * may the proposal.
    */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
@@ -118,8 +118,8 @@ export class TransferWriter {
     let transfer = message === received.message ? received : { ...received, message };
     const { destination, home } = message;
 
-    // Here, `route` is the destination as the log entry encodes it, and no path over links. For a topic, it lists the
-    // queues that select the message. For a subscription's dead letter, it notes the topic to which that was sent.
+    // `route` is the destination as the log entry encodes it. For a topic, it lists the queues that select the message.
+    // For the dead letter of a subscription (`home`), it notes the topic to which the message was first sent.
     let route = home?.topic ? encodeNotedRoute(destination, home.topic) : destination;
     let missedQueues = noQueues;
     if (isTopic(destination) && transfer.refusal === null) {
@@ -140,14 +140,14 @@ export class TransferWriter {
   }
 
   /**
-   * Records a gap in the topic's streams for a message that is refused for its size. The sender tries that message
-   * again, but lets later messages overtake it.
+   * Tells the topic's *streams*, the queues that keep messages for several readers, that they miss a message that is
+   * refused for its size. The sender tries that message again, but lets later messages overtake it.
    */
   #noteOversized({ destination, origin, to }: ForwardedMessage): void {
     const { state, streams } = this.#context;
     // Each entry of `to` is a broker, and the message's number for that broker.
     const ownNumber = to.find(([broker]) => broker === state.links.self.broker)?.[1];
-    // No stream stores the message. A *stream* keeps messages for several readers, and a *gap* tells them of a loss.
+    // No stream has stored the message, so all of them get the gap.
     const isRetained = false;
     if (ownNumber !== undefined && this.#oversized.add(`${destination} ${origin} ${ownNumber}`))
       streams.noteMissed(destination, isRetained);
@@ -205,9 +205,9 @@ export class TransferWriter {
   }
 
   /**
-   * A dead letter whose original queue exists at only one broker, like that of a durable subscription, names that
-   * broker and queue as its `home`. Returns the message with the home as its original destination, or without the home
-   * if that is invalid.
+   * A dead letter's original queue may exist at only one broker, like the queue of a durable subscription. Such a dead
+   * letter names that broker and queue as its `home`. Returns the message with the home as its original destination. An
+   * invalid home is removed instead.
    */
   #resolveHome(message: ForwardedMessage): ForwardedMessage {
     const { destination, deadLetter, home } = message;
