@@ -8,9 +8,9 @@ import { ActiveMqParser } from './activemq-parser.ts';
 import type { Dialect, FetchedContent, Translator, TranslatorPorts } from './dialect.ts';
 import { commonHeaders } from './header-rules.ts';
 import type { RelayedContent } from './header-rules.ts';
-import { readMessage } from './read-message.ts';
+import { readRelayedMessage } from './read-message.ts';
 import type { Reading } from './read-message.ts';
-import { isLockstepTemporary, replyToOf, saveReplyTo, sendMessage } from './send-message.ts';
+import { isLockstepTemporary, replyToOf, saveReplyTo, sendRelayedMessage } from './send-message.ts';
 import type { Sending } from './send-message.ts';
 
 /** The form of ActiveMQ's own message ids. Any other id is the sender's choice, and equal messages may share it. */
@@ -93,9 +93,9 @@ function createTranslator({ clock, random, mayReach, activeMqReplies }: Translat
     send(client, message, head) {
       // A reply goes to its requester's temporary destination.
       const destination = activeMqReplies.remoteNameOf(head.destination) ?? head.destination;
-      sendMessage(client, message, { ...head, destination }, sending);
+      sendRelayedMessage(client, message, { ...head, destination }, sending);
     },
-    read: (frame) => inspect(frame, readMessage(frame, reading, clock.wallMs())),
+    read: (frame) => inspect(frame, readRelayedMessage(frame, reading, clock.wallMs())),
     learnFromError: () => 'unknown',
   };
 }

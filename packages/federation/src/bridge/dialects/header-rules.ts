@@ -1,6 +1,7 @@
 /*
- * What `readMessage` and `sendMessage` share. A message must keep its headers on a trip through another product, so a
- * header that the product would misread or refuse travels under another name, and is restored if the message returns.
+ * What `readRelayedMessage` and `sendRelayedMessage` share. A message must keep its headers on a trip through another
+ * product, so a header that the product would misread or refuse travels under another name, and is restored if the
+ * message returns.
  */
 import type { HeaderList } from '@lockstep/client/connection';
 import type { ForwardedMessage } from '@lockstep/core';

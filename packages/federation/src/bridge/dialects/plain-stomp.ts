@@ -1,8 +1,8 @@
 import type { Dialect, Translator, TranslatorPorts } from './dialect.ts';
 import { commonHeaders } from './header-rules.ts';
-import { readMessage } from './read-message.ts';
+import { readRelayedMessage } from './read-message.ts';
 import type { Reading } from './read-message.ts';
-import { isLockstepTemporary, saveReplyTo, sendMessage } from './send-message.ts';
+import { isLockstepTemporary, saveReplyTo, sendRelayedMessage } from './send-message.ts';
 import type { Sending } from './send-message.ts';
 
 /**
@@ -47,9 +47,9 @@ function createTranslator({ clock, mayReach }: TranslatorPorts): Translator {
     installParser() {},
     addressOf: (destination) => destination,
     prepareSend: () => true,
-    send: (client, message, head) => sendMessage(client, message, head, sending),
+    send: (client, message, head) => sendRelayedMessage(client, message, head, sending),
     // Digests only help to recognize repeated messages, which needs stable ids.
-    read: (frame) => ({ content: readMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
+    read: (frame) => ({ content: readRelayedMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
     learnFromError: () => 'unknown',
   };
 }

@@ -4,9 +4,9 @@ import { toRabbitAddress } from '@lockstep/kernel';
 import type { Dialect, Translator, TranslatorPorts } from './dialect.ts';
 import { rabbitHeaders } from './rabbit-headers.ts';
 import { replyQueuesOf } from './rabbit-queues.ts';
-import { readMessage } from './read-message.ts';
+import { readRelayedMessage } from './read-message.ts';
 import type { Reading } from './read-message.ts';
-import { isLockstepTemporary, saveReplyTo, sendMessage } from './send-message.ts';
+import { isLockstepTemporary, saveReplyTo, sendRelayedMessage } from './send-message.ts';
 import type { Sending } from './send-message.ts';
 
 /**
@@ -80,9 +80,9 @@ function createTranslator({ clock, listed, mayReach, rabbitQueues }: TranslatorP
     installParser() {},
     addressOf: (destination) => addresses.getOrInsertComputed(destination, findAddress),
     prepareSend: () => true,
-    send: (client, message, head) => sendMessage(client, message, head, sending),
+    send: (client, message, head) => sendRelayedMessage(client, message, head, sending),
     // Digests only help to recognize repeated messages, which needs stable ids.
-    read: (frame) => ({ content: readMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
+    read: (frame) => ({ content: readRelayedMessage(frame, reading, clock.wallMs()), contentDigest: '', digest: '' }),
     learnFromError: (reason) => rabbitQueues.learnFromError(reason, clock.monotonicMs()),
   };
 }

@@ -46,11 +46,11 @@ export interface Reading {
  * Turns another product's MESSAGE into a message for the log, as if its original sender had sent it here. The result's
  * bytes are views of the frame's. `nowMs`: the wall clock.
  */
-export function readMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
+export function readRelayedMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
   const claimed = readDeadLetter(frame);
   const isDisbelieved = claimed !== null && !reading.mayReach(claimed.originalDestination);
-  // A disbelieved claim stays as an ordinary header. Otherwise the header is the one that `sendMessage` has saved, if
-  // any.
+  // A disbelieved claim stays as an ordinary header. Otherwise the header is the one that `sendRelayedMessage` has
+  // saved, if any.
   const origin = isDisbelieved ? claimed.originalDestination : frame.header(savedOriginHeader);
   return {
     timestampMs: reading.rules.readTimestampMs(frame) || nowMs,

@@ -47,7 +47,7 @@ export function isLockstepTemporary(name: string): boolean {
 
 /**
  * For `replaceReplyTo`: the other broker's consumers see `address` as the `reply-to`, or none if that is null.
- * `readMessage` restores the original if the message returns.
+ * `readRelayedMessage` restores the original if the message returns.
  */
 export function saveReplyTo(replyTo: string, address: string | null): HeaderList {
   const saved: Header = [savedReplyToHeader, replyTo];
@@ -58,7 +58,12 @@ export function saveReplyTo(replyTo: string, address: string | null): HeaderList
  * Writes a stored message as a SEND to another product, with all headers of its original sender. The body must not
  * change until it has been sent.
  */
-export function sendMessage(client: ClientConnection, message: RelayedContent, head: SendHead, sending: Sending): void {
+export function sendRelayedMessage(
+  client: ClientConnection,
+  message: RelayedContent,
+  head: SendHead,
+  sending: Sending,
+): void {
   const { rules, replaceReplyTo } = sending;
   const version = versionOf(message.envelope);
   const headers = [...listOwnHeaders(message, head, rules), ...head.headers];
