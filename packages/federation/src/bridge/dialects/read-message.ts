@@ -48,17 +48,17 @@ export interface Reading {
  */
 export function readRelayedMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
   const claimed = readDeadLetter(frame);
-  const isDisbelieved = claimed !== null && !reading.mayReach(claimed.originalDestination);
+  const isUntrusted = claimed !== null && !reading.mayReach(claimed.originalDestination);
   // A disbelieved claim stays as an ordinary header. Otherwise the header is the one that `sendRelayedMessage` has
   // saved, if any.
-  const origin = isDisbelieved ? claimed.originalDestination : frame.header(savedOriginHeader);
+  const origin = isUntrusted ? claimed.originalDestination : frame.header(savedOriginHeader);
   return {
     timestampMs: reading.rules.readTimestampMs(frame) || nowMs,
     envelope: envelopeOfVersion(frame.version, frame.hasContentLength),
     headerBlock: restoreHeaders(frame, reading, origin),
     body: frame.body,
     attributes: readAttributes(frame, reading.rules, nowMs),
-    deadLetter: isDisbelieved ? null : claimed,
+    deadLetter: isUntrusted ? null : claimed,
     redelivered: frame.header('redelivered') === 'true',
   };
 }
