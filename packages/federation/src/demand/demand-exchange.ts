@@ -46,16 +46,16 @@ export class DemandExchange {
   }
 
   /**
-   * True if the dispatcher may have messages for links, so that another turn must follow at once. A call of
-   * `binder.handleDemandChange` need not set the flag, because `useNewCredit` sets it while the binder has such work.
+   * True if another turn must follow at once: the dispatcher may have messages for links, or a link has more credit to
+   * work out. `useNewCredit` sets it at the end of each turn that leaves such work.
    */
   get isFlushDue(): boolean {
     return this.#isFlushDue;
   }
 
   /**
-   * Sets all known local demand, before the first link announces any. That includes the replies to this broker's
-   * temporary destinations. The announcements do not claim to be complete until `#complete`.
+   * Sets all known local demand, before the first link announces any. That includes the demand for replies to this
+   * broker's temporary destinations. The announcements do not claim to be complete until `#complete`.
    */
   start(): void {
     const { demand } = this.#context;
@@ -98,7 +98,8 @@ export class DemandExchange {
     if (statics.length === 0) return;
     const { host } = filter;
     const destinations = statics.map((name) => {
-      // `inHost` needs a name with a prefix such as /queue/, which the pattern `>` lacks.
+      // `inHost` writes a virtual host into a prefix such as /queue/, which the pattern `>` lacks. Names in the default
+      // host stay as they are.
       const prefixed = name === '>' && host !== defaultHost ? allQueues : name;
       return inHost(host, prefixed);
     });
@@ -138,8 +139,9 @@ export class DemandExchange {
     // The announcement is applied now, and not at the end of the turn, for three reasons:
     //
     // - Its interests must enter the log after the links that were just noted, and before the link's next message.
-    // - If this announcement reports that some demand has ended, the next one may remove the route that says so.
-    // - The memory check of the next announcement must count the interests of this one.
+    // - `demand` keeps only the latest state of each route. The next announcement could erase this one's
+    //   withdrawal of some demand, before the withdrawal has ended the interest.
+    // - A link refuses an announcement that needs too much memory. That check must count the interests of earlier ones.
     this.applyRemoteDemand();
     // After a change of master, a queue may wait for the link that had its exclusive consumer or a message group.
     // That wait ends when all demand behind the link is known.
@@ -164,8 +166,8 @@ export class DemandExchange {
       creditWatch.markLocalChange(destination);
       // The queue's exclusive consumer may have moved between a local client and a link.
       const hasOtherClaim = want?.exclusive !== before?.exclusive;
-      // A queue that is bound to topics *collects* its own copies of their messages. If another broker collects this
-      // queue, it depends on the local queue whether the link to that broker may take messages.
+      // A queue that is bound to topics *collects* their messages. If it does so both here and at another broker, the
+      // link to that broker must not take these messages. The local queue may just have begun or ceased to collect.
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
       if (hasOtherClaim || hasCollectors) local.binder.handleDemandChange([destination]);
     }
@@ -175,25 +177,27 @@ export class DemandExchange {
   /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */
   applyRemoteDemand(): void {
     const { local, demand, interests, replaced, proposals, creditWatch } = this.#context;
-    const demanded = demand.takeChanges();
-    if (local.checksInvariants) for (const change of demanded) demand.checkRoute(change);
+    const routeChanges = demand.takeChanges();
+    if (local.checksInvariants) for (const change of routeChanges) demand.checkRoute(change);
 
     // Topic messages that a link has passed over in a forward queue may have a route over that link now.
-    this.#topics.handleDemandChanges(demanded);
-    // If a broker has returned without its data, `replaced` freezes the interests of its former cluster. `released` has
-    // the interests that have just stopped being frozen.
-    const released = replaced.update(demanded, local.now());
-    const changes = interests.applyChanges(local.now(), released.length === 0 ? demanded : [...demanded, ...released]);
-    if (changes.length > 0) proposals.add(() => local.propose({ type: 'interests', changes }));
-    this.#gaps.handleDemandChanges(demanded, changes);
+    this.#topics.handleDemandChanges(routeChanges);
+    // The interests of a broker that has returned without its data stay unchanged for a while. `released` names those
+    // whose time is over, which are then compared with their routes like any changed demand.
+    const released = replaced.update(routeChanges, local.now());
+    const toExamine = released.length === 0 ? routeChanges : [...routeChanges, ...released];
+    const interestChanges = interests.applyChanges(local.now(), toExamine);
+    if (interestChanges.length > 0) proposals.add(() => local.propose({ type: 'interests', changes: interestChanges }));
+    this.#gaps.handleDemandChanges(routeChanges, interestChanges);
 
     const queues = new Set<string>();
-    for (const { destination, broker } of demanded) {
+    for (const { destination, broker } of routeChanges) {
       // The route to the broker itself has come or gone, which may end or begin an outage of that broker.
       if (isPresence(destination)) this.#outages.update(broker, hostOf(destination));
       if (isQueueDemand(destination)) queues.add(destination);
     }
     if (queues.size === 0) return;
+    // Any link may now have to grant credit for these queues, so none is left out (null).
     for (const queue of queues) creditWatch.markRemoteChange(queue, null);
     local.binder.handleDemandChange(queues);
     this.#isFlushDue = true;

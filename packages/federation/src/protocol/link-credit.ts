@@ -4,8 +4,8 @@
  * Topic messages need no credit.
  *
  * Before the link sends a message, the master *binds* it: it proposes an entry of the log that gives the message the
- * next number of the link's *series*. The message *reserves* its credit until that entry is committed, and *spends* it
- * when it is sent.
+ * next number of the link's *series*. The message *reserves* its credit from that proposal on, and *spends* it when it
+ * is sent.
  *
  * For example, the receiver grants the limit 10 for /queue/jobs. The link has sent 6 messages, and the master is
  * binding 1 more, so the credit is 3. A later grant of the limit 15 raises it to 8.
@@ -13,7 +13,7 @@
 export class LinkCredit {
   /**
    * By credit key. `limit` and `sent` are totals since the connection began, or since the key was last closed.
-   * `reserved`: messages that are being bound. `afterGrant`: see `lastGranted`.
+   * `reserved`: messages that are being bound. `afterGrant`: see `unsentAtLastGrant`.
    */
   readonly #byKey = new Map<string, { limit: number; sent: number; reserved: number; afterGrant: number }>();
   #reserved = 0;
@@ -37,8 +37,8 @@ export class LinkCredit {
     this.#byKey.delete(creditKey);
   }
 
-  /** The credit that was available directly after the last grant. */
-  lastGranted(creditKey: string): number {
+  /** The last grant's limit, less the messages that were sent by then: how many the receiver wanted in flight. */
+  unsentAtLastGrant(creditKey: string): number {
     return this.#byKey.get(creditKey)?.afterGrant ?? 0;
   }
 
@@ -116,7 +116,7 @@ interface KeyCredit {
  * 10, so the first limit is 10. When 6 messages have arrived and are acknowledged, the sender has 4 left and the worker
  * could take 10, so the limit rises to 16.
  *
- * Invariant: a limit never falls, and no grant exceeds the room in the queue.
+ * Invariant: a limit never falls, and a grant allows no more new messages than the queue has room for.
  */
 export class GrantedCredit {
   readonly #byKey = new Map<string, KeyCredit>();
@@ -164,7 +164,8 @@ const extraMax = 4000;
  * *sample*: the time in which all messages that were granted at its start reach the log.
  *
  * If clients finish their messages and still wait for more, the round trip is too long for their capacity, so the extra
- * credit doubles. Otherwise it halves. Clients that finish nothing thus get no more than their capacity.
+ * credit doubles, to at least their capacity. Otherwise it halves. Clients that finish nothing thus get no more than
+ * their capacity.
  */
 class ExtraCredit {
   /** The extra credit. */
@@ -183,20 +184,20 @@ class ExtraCredit {
   adjust(stored: number, { freeCapacity, totalCapacity }: ReceiverCapacity): boolean {
     const start = this.#start;
     this.#stored = stored;
-    // A stored message counts as finished unless it uses the clients' capacity. That is rough: local messages use
-    // capacity too, and so the difference can be negative. It matters only whether the estimate rises during the
-    // sample.
+    // With 50 messages stored and 8 held by clients, about 42 are finished. Clients may also hold messages that were
+    // sent here, so the estimate can be too low. That only delays extra credit, because only a rise of the estimate
+    // counts.
     const usedCapacity = totalCapacity - freeCapacity;
     this.#finished = Math.max(0, stored - usedCapacity);
-    // `freeCapacity` is what remains after all local messages are delivered. If half of the capacity is still free
-    // although the clients have finished more messages, they work faster than messages arrive.
+    // If half of the capacity is free although the clients have finished more messages, they work faster than messages
+    // arrive.
     const isHalfFree = totalCapacity > 0 && freeCapacity * 2 >= totalCapacity;
     if (isHalfFree && this.#finished > start.finished) this.#haveClientsWaited = true;
 
     if (stored < start.limit) return false;
     // A sample must see at least one message. Otherwise, while the sender has no credit, each call would end a sample
-    // and halve the extra credit. The exception is the time before the first message, so that a sample gets the first
-    // limit.
+    // and halve the extra credit. Before the first message there is no real sample yet. The call then returns true, so
+    // that the caller begins one with the first limit.
     const hasSeenNothing = stored === start.stored;
     const isBeforeFirstMessage = stored <= 0;
     if (hasSeenNothing && !isBeforeFirstMessage) return false;

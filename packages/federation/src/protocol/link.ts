@@ -226,7 +226,7 @@ export class Link<M> implements LinkCapacity {
     if (backlog === null || available === 0) return available;
     // The backlog may refill to the size of the last grant: with a grant of 10 and 7 waiting, 3 more may come. An
     // urgent message at the previous broker then need not wait for the next grant.
-    return Math.max(0, Math.min(credit.lastGranted(creditKey), this.#options.inFlightMax) - backlog);
+    return Math.max(0, Math.min(credit.unsentAtLastGrant(creditKey), this.#options.inFlightMax) - backlog);
   }
 
   /** Messages of any destination that may be bound before the remote broker confirms more. */

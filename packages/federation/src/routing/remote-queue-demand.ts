@@ -122,12 +122,12 @@ export class RemoteQueueDemand implements RemoteDemand {
     return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
   }
 
-  isLineBusy(broker: string, host: string): boolean {
+  isLinkBusy(broker: string, host: string): boolean {
     return this.#linkTowards(broker, host)?.isBusy(this.#parts.now()) === true;
   }
 
   /** Whether the topic's message could leave for the broker now, ahead of other topics that were refused lately. */
-  passesRefused(topic: string, broker: string): boolean {
+  canOvertakeRefused(topic: string, broker: string): boolean {
     const link = this.#linkTowards(broker, hostOf(topic));
     if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
     return !link.lanes.hasRefusedLately(topic, broker) && hasFreeWindow(link, this.#parts.now());

@@ -8,7 +8,7 @@ import type { LinkContext } from '../link-context.ts';
 import type { GapNotice } from '../protocol/messages.ts';
 import { anySize } from '../routing/message-router.ts';
 
-/** The interval of the notices for a broker that gets no messages. Otherwise a notice precedes its next message. */
+/** A notice normally goes just before the broker's next message. If no message follows, it goes within this time. */
 const reportEveryMs = 1000;
 /** No route is this long, so a notice with more hops has gone in a circle. */
 const hopsMax = 64;
@@ -22,7 +22,8 @@ const noticeBytes = 150;
  * - It is not stored, and a link drops it (`UnstoredMessages.countDropped`).
  * - It is not stored, and is in transit when its connection ends. Nobody confirms such messages, so both ends assume a
  *   loss in the topics that the connection has lately carried (`CarriedTopics`).
- * - It is published after the *interest*, the log's note that a broker wants its topic, has expired in an outage.
+ * - It is published during a long outage. The log's note that the broker wants the topic, its *interest*, has then
+ *   expired, so the message is not kept for that broker.
  *
  * For example, Paris drops a message of /topic/prices for Nice, because its link to Lyon is down. When the link is
  * back, Paris sends a `GapNotice` before its next message for Nice, and Lyon does the same. Nice logs the notice, and
@@ -31,7 +32,7 @@ const noticeBytes = 150;
  * Invariants:
  *
  * - No message for a broker leaves over a link before the notice of an earlier loss.
- * - A link carries at most one notice for each message and broker, and a further one each `reportEveryMs`.
+ * - Losses are collected, so that a flood of lost messages causes few notices.
  * - While a broker that must be told is unreachable, the log says so (`untoldGaps`). The next master then tells it of a
  *   gap in all topics.
  */
@@ -56,7 +57,8 @@ export class GapReporter {
     this.#connections = connections;
     this.#missed = unstored.missed;
     this.#loggedUntold = new Set(state.untoldGaps.keys());
-    // The log has only the time of the first loss, so each gap covers all topics from then until now.
+    // The log has only the time of the first loss, so each gap covers all topics from then until now. A record spans
+    // the times of all its losses, so one loss at each end gives that range.
     for (const { broker, host, sinceMs } of state.untoldGaps.values()) {
       this.#missed.addMessage(broker, inHost(host, allTopics), sinceMs);
       unstored.noteMissedNow(broker, inHost(host, allTopics));
@@ -124,8 +126,8 @@ export class GapReporter {
   receive(notice: GapNotice, host: string): void {
     const { local, self, demand } = this.#context;
     const { broker, hops } = notice;
-    // Every broker has an interest in its temporary destinations, which shows that it exists even while it has no
-    // route.
+    // Notices for unknown brokers are ignored. An unreachable broker is known by its interest in replies, which every
+    // broker has.
     const isKnown =
       broker === self.broker ||
       demand.findAnyRoute(host, broker) !== undefined ||
@@ -201,13 +203,16 @@ export class GapReporter {
   }
 
   /**
-   * The notice overtakes the messages in the link's outbox. Its times keep those older ones from getting `gap:true`.
+   * The notice overtakes the messages in the link's outbox. The subscribers' nodes compare a message's timestamp with
+   * the notice's times, so those older messages do not get `gap:true`.
    */
   #send(name: string, { broker, firstMs, lastMs, hops }: BrokerGap, topics: readonly string[]): void {
+    // Other products and old versions of Lockstep cannot read a notice, so it is dropped.
     if (this.#context.links.get(name)?.takesGaps !== true) return;
     const notice = { type: 'gap', broker, topics, firstMs, lastMs, hops: hops + 1 } as const;
     this.#connections.send(name, notice);
     // Nobody confirms a notice, so it is noted like a non-stored message, and repeated if the connection breaks soon.
+    // It keeps the old `hops`, because the repetition counts this link again.
     this.#carriedBy(name).addNotice({ ...notice, hops });
   }
 
@@ -222,6 +227,7 @@ export class GapReporter {
     proposals.add(() => local.propose({ type: 'untoldGap', gap, isUntold }));
   }
 
+  /** Returns the topics that the link carries now. They count as missed if its connection ends soon. */
   #carriedBy(link: string): MissedTopics {
     let carried = this.#carried.get(link);
     if (carried === undefined) this.#carried.set(link, (carried = new CarriedTopics()));

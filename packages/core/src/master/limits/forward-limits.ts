@@ -134,7 +134,7 @@ export class ForwardLimits {
     // An empty queue takes any message. Above `transitShare`, a message is refused, with two exceptions: its topic can
     // pass the refused ones, or waiting would not help because the next broker is stuck.
     if (held.messages > 0 && exceeds(held, size, policy, transitShare)) {
-      const passes = !exceeds(held, size, policy, passingShare) && this.#passesRefused(queue, topic);
+      const passes = !exceeds(held, size, policy, passingShare) && this.#canOvertakeRefused(queue, topic);
       return !passes && !this.#isStuck(queue);
     }
     this.#standstills.delete(queue);
@@ -182,8 +182,10 @@ export class ForwardLimits {
    * Whether the next broker takes this topic while it refuses others. The refused messages stay in the forward queue,
    * so without extra room this topic would wait behind them.
    */
-  #passesRefused(name: string, topic: string): boolean {
-    return this.#state.queues.get(name)?.paused === false && this.links?.passesRefused(topic, bareName(name)) === true;
+  #canOvertakeRefused(name: string, topic: string): boolean {
+    return (
+      this.#state.queues.get(name)?.paused === false && this.links?.canOvertakeRefused(topic, bareName(name)) === true
+    );
   }
 
   /**
@@ -207,7 +209,7 @@ export class ForwardLimits {
     }
     known.refusedMs = nowMs;
     // A busy line is only slow, and will make room.
-    return nowMs - known.sinceMs >= stuckMs && !links.isLineBusy(broker, host);
+    return nowMs - known.sinceMs >= stuckMs && !links.isLinkBusy(broker, host);
   }
 
   /** Returns one broker's window, which is smaller than `window` if all windows would exceed `windowShare`. */

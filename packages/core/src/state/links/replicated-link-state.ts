@@ -90,7 +90,7 @@ export interface OwningLink {
   /** See `groupKeyOf`; 0: the queue's exclusive consumer is behind the link. */
   readonly group: number;
   readonly link: string;
-  /** The note is part of the replicated state: see `keepsOwners`. */
+  /** True if snapshots contain this owner: see `keepsOwners`. */
   readonly isKept: boolean;
 }
 
@@ -139,7 +139,10 @@ export class ReplicatedLinkState {
   /** This broker's identity for others. The id is empty and the incarnation 0 until the broker has had a link. */
   #self: LinkedBroker = { broker: '', incarnation: 0 };
   #origin = '';
-  /** The brokers that were set up with empty data, by `Founding.name`. */
+  /**
+   * The brokers that have started again with empty data, by `Founding.name`. The messages that waited for such a broker
+   * are kept back, in case its old data returns.
+   */
   readonly foundings: Map<string, Founding> = new Map();
 
   // Transfers.
@@ -153,8 +156,8 @@ export class ReplicatedLinkState {
   /** By queue and group, the latest last. A new master reads them (`AwaitedLinks`). */
   owningLinks: Map<string, OwningLink> = new RecentMap(owningLinksMax);
   /**
-   * True from the entry `keepOwners` on. Snapshots contain only the notes in `owningLinks` that are added afterwards,
-   * so nodes can differ in the earlier notes. Those are dropped first when the map is full, so nodes agree on the rest.
+   * Older versions kept `owningLinks` only in memory. From the entry `keepOwners` on, this is true, and new owners go
+   * into snapshots. Nodes may differ in the earlier owners, but drop those first, so they agree on all later ones.
    */
   keepsOwners = false;
 
@@ -166,7 +169,10 @@ export class ReplicatedLinkState {
   readonly networkLinks: NetworkLinks = new NetworkLinks();
   /** The last number that this broker has given to a topic message, for each receiving broker and virtual host. */
   readonly numbers: Map<string, number> = new Map();
-  /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
+  /**
+   * Added to the numbers that this broker assigns to topic messages. It is 0, except while a damaged log is repaired.
+   * A lost entry may have used a number, and a receiver would drop a second message with that number.
+   */
   numberOffset = 0;
   /** The numbers of the received topic messages, by virtual host and *origin*: the broker that has assigned them. */
   readonly seen: Map<string, ReceivedNumbers> = new Map();
@@ -191,9 +197,9 @@ export class ReplicatedLinkState {
 
   /** Null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
-  /** The interests that were set since this process began. Readers compare the count to notice a change. */
+  /** Counts how often an interest was set. Readers compare the count to notice a change. */
   interestSetCount = 0;
-  /** Like `interestSetCount`, with the interests that have ended. */
+  /** Counts how often an interest was set or ended. */
   interestChangeCount = 0;
   /** Messages sent to and received from other brokers. */
   sentHistory: TransferHistory = new TransferHistory();
@@ -213,7 +219,10 @@ export class ReplicatedLinkState {
     return this.#separatesHosts();
   }
 
-  /** Takes over the history of the state that this one replaces. This state comes from a snapshot made at `applied`. */
+  /**
+   * This state comes from a snapshot made at `applied`. It takes over what snapshots lack from the state that it
+   * replaces: the histories of transfers, and the owners unless it `keepsOwners`.
+   */
   continueHistory({ sentHistory, receivedHistory, owningLinks }: ReplicatedLinkState, applied: number): void {
     if (!this.keepsOwners) this.owningLinks = owningLinks;
     this.sentHistory = sentHistory;
@@ -282,7 +291,7 @@ export class ReplicatedLinkState {
     this.paused = paused;
   }
 
-  /** Notes that a message of the group, or for the exclusive consumer, was bound to the link. */
+  /** Notes that a message was bound to the link. `group`: the key of its group; 0: it is for the exclusive consumer. */
   noteOwner(queue: string, group: number, link: string): void {
     // The lowest bit of a group's key marks the message that closes the group. The group then has no owner.
     const closesGroup = group % 2 === 1;
@@ -341,8 +350,9 @@ export class ReplicatedLinkState {
   // Topics.
 
   /**
-   * Whether the *forward queues*, in which topic messages wait for other brokers, have expiry and accounts like other
-   * queues. Data of older versions lacks the entry that begins this, and the master proposes it when its links open.
+   * Whether the *forward queues*, in which topic messages wait for other brokers, are real queues, with expiry and
+   * counters. Older versions had plain lists. Their data lacks the entry that converts these, and the master proposes
+   * it when its links open.
    */
   get hasForwardQueues(): boolean {
     return this.forwardQueuesSince > 0;
@@ -360,14 +370,13 @@ export class ReplicatedLinkState {
   }
 
   /** True if other brokers have demand for the destination. */
-  hasRemoteDemand(topic: string): boolean {
-    return this.brokersFor(topic).length > 0;
+  hasRemoteDemand(destination: string): boolean {
+    return this.brokersFor(destination).length > 0;
   }
 
   /**
-   * True if a message of the topic must go through the log for other brokers. That holds for a persistent message, and
-   * for any message in which a broker has a durable interest. The queues that collect the topic there get only stored
-   * messages, and must also get those that are not persistent, like such queues here.
+   * True if a message of the topic must go through the log for other brokers. That holds for a persistent message. It
+   * also holds if a broker has a durable interest: a queue there collects the topic, and can take only stored messages.
    */
   needsStored(topic: string, isPersistent: boolean): boolean {
     return this.#interestCount > 0 && (isPersistent || this.interests.hasDurable(topic)) && this.hasRemoteDemand(topic);
@@ -394,11 +403,15 @@ export class ReplicatedLinkState {
   }
 
   /**
-   * True if no way to the broker admits the message. `path` lists the brokers that the message has passed. True lets
-   * the caller drop the message, so the answer is false if a way may exist that is unknown here.
+   * True if filters stop the message on every way to the broker. `path` lists the brokers that the message has passed.
+   * The caller then drops the message, so the answer is false whenever a way may exist that is unknown here.
    *
-   * `proposed` is for a preview of changed filters. The answer then uses these links instead of the present ones, and
-   * assumes that the interests which they cut off (`stops`) have already ended.
+   * For example, Lyon wants /topic/news.>, and the only link to it admits that pattern except /topic/news.local. A
+   * message of that one topic is excluded. If the link admitted nothing of the pattern, Lyon's demand must have come
+   * over an unknown link, so no message would be excluded.
+   *
+   * `proposed` has the links after a change of filters, for its preview. Demand that these filters cut off has not come
+   * over an unknown link, so it does not protect a message.
    */
   isExcluded(destination: string, broker: string, path: readonly string[], proposed?: NetworkLinks): boolean {
     const networkLinks = proposed ?? this.networkLinks;
@@ -407,7 +420,7 @@ export class ReplicatedLinkState {
     const hasWay = networkLinks.linksTo(destination, broker, path).length > 0;
     if (hasWay) return false;
 
-    // A way to the broker must be known if filters are ignored, and so must all links of this broker.
+    // The knowledge of the network is complete enough: some way leads to the broker, and no link here is missing.
     const isKnown = networkLinks.allLinksTo(broker, host).length > 0 && this.hasAllLinks(networkLinks);
     // The broker wants the message by these topics or patterns. If no known way admits one of them, that demand has
     // arrived over an unknown way, which the message may be able to take.
@@ -440,8 +453,8 @@ export class ReplicatedLinkState {
       this.numbers.set(key, number);
       return [broker, number + this.numberOffset];
     });
-    // `hostMarkOf` is `@HOST`, or empty for the default host. An origin with `@` would look like a key of `seen`, to
-    // which the receiver has added its own host (`isHostedId`).
+    // In the host `shop`, the origin paris/7 becomes paris/7/shop. It must have no `@`, which the receiver uses to add
+    // its own host (`noteSeen`).
     return { origin: host === null ? this.#origin : this.#origin + hostMarkOf(host).replace('@', '/'), to };
   }
 
@@ -451,11 +464,12 @@ export class ReplicatedLinkState {
    */
   noteSeen(topic: string, origin: string, number: number, route: string): boolean {
     const key = this.separatesHosts ? idInHost(origin, hostOf(topic)) : origin;
-    // Older versions have kept the numbers under the plain `origin`, for all virtual hosts together. Each host starts
-    // with a copy of these. An `origin` with `@` gets no copy, because it would name the numbers of another host.
+    // The key is paris/7@shop. Older versions have used paris/7 for all virtual hosts together, so each host starts
+    // with a copy of those numbers. An `origin` that looks like a new key gets no copy, or it could read another
+    // host's.
     const seen = this.seen.get(key) ?? new ReceivedNumbers(isHostedId(origin) ? [] : this.seen.get(origin)?.ranges);
     this.seen.set(key, seen);
-    // `seen` has limited memory, and keeps the numbers near the highest one of each route.
+    // `seen` has limited memory. A slow route may still bring old numbers, so it keeps those near each route's latest.
     if (this.separatesHosts) seen.noteRoute(route, number);
     return seen.add(number);
   }

@@ -1,13 +1,12 @@
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
   /**
-   * The total capacity of the clients, in messages; null: unlimited. The field has this name on the wire, but grants
-   * nothing: a link sends only for the credit of a `grant` message.
+   * How many messages the clients can hold in all; null: any number. The name is that of the field on the wire. It is
+   * not the permission to send, which a link gives with a `grant`.
    *
-   * It is 0 while the queue is paused, or while its only consumers are workers that are shutting down and finishing
-   * their jobs. Other brokers must then send nothing, even if they have credit left. The consumers still keep their
-   * *groups*, the sets of messages that must all go to one consumer. They also keep their rank as *exclusive*
-   * consumers, of which only one gets the queue's messages at a time.
+   * The clients can hold nothing (0) while the queue is paused, or while they are all workers that are shutting down.
+   * Other brokers then stop sending. The demand stays announced, so that its consumers keep their message groups and
+   * their rank as exclusive consumers.
    */
   readonly credit: number | null;
   /** True if the demand continues while no client is connected. */
@@ -15,8 +14,8 @@ export interface LocalDemand {
   /** The clients' selectors. A message is wanted if any of them matches; null: some client accepts all messages. */
   readonly selectors: readonly string[] | null;
   /**
-   * Only for a pattern: the matching queues that it leaves out. These are the paused queues and the *declared* ones, of
-   * which the log states, for example, that they are exclusive or bound to a topic. Absent: there are none.
+   * Only for a pattern: the matching queues for which other brokers must send nothing, because they are paused,
+   * exclusive or bound to a topic here. Absent: there are none.
    */
   readonly except?: readonly string[];
   /**
@@ -31,7 +30,7 @@ export interface LocalDemand {
   readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
   /**
    * A node has not attached to this master yet, and this demand stands in for its unknown consumers. One of them may
-   * have been the queue's exclusive consumer.
+   * have been the queue's exclusive consumer, so this broker keeps its former rank meanwhile.
    */
   readonly waitsForNode?: boolean;
 }

@@ -43,8 +43,9 @@ export interface RemoteConsumer {
   /** True if the queue's exclusive consumer is behind the link. */
   readonly exclusive: boolean;
   /**
-   * The queue is bound to topics both here and at all `brokers`, so each broker gets its own copies of their messages.
-   * The link therefore takes only messages that have come from another broker.
+   * The queue collects the messages of topics, both here and at all `brokers`. A message that was published here
+   * reaches those brokers by its topic, so the link must not send it again from this queue. The link takes only the
+   * messages that have come into this queue from other brokers.
    */
   readonly hasOwnCopies: boolean;
 }
@@ -57,8 +58,7 @@ export type QueueOnLink = readonly [queue: string, link: string];
  * message now. The links pass it to `LocalBroker.connect`.
  *
  * To take a message, a link needs *credit* from the receiver, and a free *window*, which is the sender's own limit on
- * unconfirmed messages. A *lane* is the messages of one destination on a link. After a refusal, it pauses, and then
- * sends in small *rounds*.
+ * unconfirmed messages. If the receiver refuses a message, that destination pauses on the link.
  */
 export interface RemoteDemand {
   /**
@@ -69,15 +69,15 @@ export interface RemoteDemand {
   /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean;
   /**
-   * True if the link towards the broker has messages in transfer or can't send now, and no lane of the link is paused
-   * by a refusal. A backlog for the broker then waits for the line, and not for room at the receiver.
+   * True if the link's speed causes the backlog for the broker, and not a full receiver: the link has messages in
+   * transfer or can't send now, and none of its destinations is paused.
    */
-  isLineBusy(broker: string, host: string): boolean;
+  isLinkBusy(broker: string, host: string): boolean;
   /**
-   * True if the link towards the broker has lately had other topics for that broker refused, but a message of this
-   * topic could leave at once. False if this topic was refused too, if no topic was, or if the window is full.
+   * True if the receiver refuses other topics for that broker, while a message of this topic could leave at once. The
+   * limits then admit such a message although the refused ones fill the broker's backlog.
    */
-  passesRefused(topic: string, broker: string): boolean;
+  canOvertakeRefused(topic: string, broker: string): boolean;
   /**
    * True if the link can take a message of the queue. After false, the links call `QueueBinder.handleNewCapacity` once
    * it can.
@@ -89,9 +89,6 @@ export interface RemoteDemand {
   isWantedBehind(message: OfferedMessage, link: string): boolean;
   /** Uses the credit that `choose` has returned, once the message is assigned to the link. */
   reserve(chosen: ChosenLinkCredit, destination: string, bytes: number): void;
-  /**
-   * Undoes `reserve` for a message that does not leave its queue for the link after all. The message still counts
-   * against the round of its lane.
-   */
+  /** Gives credit and window back, for a message that does not leave its queue for the link after all. */
   returnCredit(chosen: ChosenLinkCredit): void;
 }

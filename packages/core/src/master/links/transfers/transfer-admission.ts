@@ -14,11 +14,16 @@ import { findSharedLanes } from './shared-lanes.ts';
 const onlyHere = { includesThisBroker: true, others: [] };
 
 /**
- * Whether the sender marks a *retry*: the oldest refused message of a lane, which opens the lane again. False for the
- * bridge to another product, whose refusals close no lanes.
+ * Whether the sender keeps lanes in order. Such a sender says of each transfer whether it is a *retry*, which opens a
+ * closed lane again. The bridge to another product says neither, so its refusals close no lanes.
  */
-function marksRetries({ isRetry }: ReceivedTransfer): boolean {
+function senderHasLanes({ isRetry }: ReceivedTransfer): boolean {
   return isRetry !== undefined;
+}
+
+/** A topic's message or a reply names its receiving brokers in `to`. A queue's message names none. */
+function isForQueue({ to }: ForwardedMessage): boolean {
+  return to.length === 0;
 }
 
 /** Only topic messages for this broker's own queues share lanes. */
@@ -32,8 +37,7 @@ function mayShareLanes({ message }: ReceivedTransfer, { addressees }: PricedMess
  * form a *shared lane*. A refusal for lack of room *closes* a lane, which then refuses later transfers too.
  *
  * A `TransferRefusal` names what is at fault: the `message` is too large, its `destination` has no room, or its
- * temporary queue is `gone`. A topic message or a reply names its receiving brokers in `to`; for a queue's message that
- * list is empty.
+ * temporary queue is `gone`.
  *
  * A transfer takes these steps. The link asks `refusalOf`, which needs no routing. `TransferWriter` routes the
  * message, asks `staysAtSender`, proposes the entry, and calls `noteProposed`.
@@ -49,7 +53,7 @@ export class TransferAdmission {
     this.#context = context;
   }
 
-  /** Returns the limit for which this broker would refuse such a message for itself; null: it has room. */
+  /** Returns the error of the limit that keeps a message of that size out of the destination here; null: none does. */
   findLimit({ destination, size }: { destination: string; size: number }): Refusal | null {
     return this.#context.limits.refusalOfReceived({ destination, size, addressees: onlyHere });
   }
@@ -58,12 +62,13 @@ export class TransferAdmission {
    * The first check of a received message. Returns the reason for refusing it, or null. After null, `staysAtSender` may
    * still refuse the message.
    */
-  refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {
+  refusalOf(message: ForwardedMessage): TransferRefusal | null {
+    const { destination, headerBlock, body } = message;
     const limit = this.findLimit({ destination, size: headerBlock.length + body.length });
     if (limit?.code === 'too-large') return 'message';
     if (this.#isAbandoned(destination)) return 'gone';
     // `staysAtSender` decides about a message that names brokers, because only routing shows which queues get it.
-    const lacksRoom = limit !== null && to.length === 0;
+    const lacksRoom = limit !== null && isForQueue(message);
     return lacksRoom ? 'destination' : null;
   }
 
@@ -73,8 +78,8 @@ export class TransferAdmission {
   }
 
   /**
-   * Describes the message for the limits. It needs room only for the brokers to which it is addressed, even if further
-   * brokers want its topic.
+   * Describes the message for the limits, which compute its *price*, the room that it takes. It needs room only for the
+   * brokers to which it is addressed, even if further brokers want its topic.
    *
    * `route`: the destination as the log entry encodes it, which for a topic lists the queues that get the message. The
    * result always has `addressees`, and the methods that take `priced` rely on that.
@@ -82,6 +87,7 @@ export class TransferAdmission {
   toPriced({ destination, headerBlock, body, to, path }: ForwardedMessage, route: string): PricedMessage {
     const { links } = this.#context.state;
     const size = headerBlock.length + body.length;
+    // A queue's message names no brokers.
     if (to.length === 0) return { destination: route, size, addressees: onlyHere };
     const brokers = to.map(([broker]) => broker);
     // `isExcluded`: the links' filters stop the message on every way to that broker, so it needs no room for it.
@@ -95,14 +101,15 @@ export class TransferAdmission {
 
   /** True if the message must be refused at present: a closed lane holds it back, or there is no room. */
   staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
-    if (!marksRetries(transfer)) return this.#lacksRoom(transfer, priced);
+    if (!senderHasLanes(transfer)) return this.#lacksRoom(transfer, priced);
+    // `findShared` checks the shared lanes, and `holdsBack` the transfer's own. Both let a retry pass.
     if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
     return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
   }
 
   /** Call it when the log has accepted the entry that stores or refuses the transfer. It opens and closes lanes. */
   noteProposed(transfer: ReceivedTransfer, priced: PricedMessage): void {
-    if (marksRetries(transfer)) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
+    if (senderHasLanes(transfer)) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
   }
 
   /**
@@ -115,12 +122,15 @@ export class TransferAdmission {
     return closed.length > 0 ? closed : findSharedLanes(this.#context, priced);
   }
 
-  #lacksRoom({ message: { destination, to } }: ReceivedTransfer, priced: PricedMessage): boolean {
+  #lacksRoom({ message }: ReceivedTransfer, priced: PricedMessage): boolean {
     const { limits, options } = this.#context;
+    const { destination } = message;
+    // `forwards` has the limits for messages that only pass through this broker.
     const { forwards } = limits;
-    // A queue's message has already passed the limits that keep new messages out (`refusalOf`). It is also refused if
-    // its queue would have to drop an older message, although links can make room.
-    if (to.length === 0) return options.hasQueueLimits() && forwards.refusesQueued(destination, priced.size);
+    // A queue's message has already passed the limits that keep new messages out (`refusalOf`). But a full queue with
+    // `drop-oldest` would destroy a waiting message for it. If other links are going to take the waiting messages, the
+    // new one is refused instead, and nothing is lost.
+    if (isForQueue(message)) return options.hasQueueLimits() && forwards.refusesQueued(destination, priced.size);
     // A topic's message or a reply must pass the limits that keep new messages out.
     if (limits.refusalOfReceived(priced) !== null) return true;
     // It is also refused if a *forward queue*, in which it would wait for a further broker, would lose a message.
