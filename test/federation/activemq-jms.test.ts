@@ -235,7 +235,7 @@ t.test("a map's property `destination` does not choose the queue in which the li
   await sendKinds(await client(t, remote), '/queue/trips', ['object']);
   const map = await there.jms.createMapMessage();
   await map.setObject('colour', 'red');
-  await map.setStringProperty('destination', '/queue/paris');
+  await map.setObjectProperty('destination', '/queue/paris');
   for (const content of [map, 'last']) await there.send('trips', content);
   t.same(await kindsUntilLast(await Collector.of(await local.client(), '/queue/trips')), ['map', 'last']);
 });

@@ -1,7 +1,7 @@
 /**
  * Store-and-forward between logical brokers. `MasterLinks` runs all links of a broker on the `LocalBroker` of `core`,
  * and decides which `LinkMessage`s they send. `LinkConnection` reads and writes these as frames for another Lockstep
- * broker, and `Bridge` plays such a broker in front of another product. docs/internals/federation.md follows a message.
+ * broker, and `Bridge` makes another product look like such a broker. docs/internals/federation.md follows a message.
  */
 export { emptyBacklog } from './backlogs.ts';
 export type { RemoteBacklog } from './backlogs.ts';

@@ -70,7 +70,7 @@ export class LinkReleases {
       releasedSeries.add(series);
     }
 
-    // An entry without exits deletes the link from `NetworkLinks`.
+    // An entry without exits deletes the link from `NetworkLinks`. It is found by its name, so `host` is ignored.
     if (!this.#staysKnown(link, series !== null))
       local.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#exchange.announceLinks();
@@ -88,7 +88,7 @@ export class LinkReleases {
     // A link of this broker stays in `NetworkLinks` as long as the settings have it.
     if (!isIncomingLink(link)) return links.has(link);
     // An incoming link may return, and be the only way around another link's filter. Deleting its entry could then drop
-    // messages. So the operator's first release only ends the series, and a second release deletes the entry.
+    // messages. So a release that ends a series keeps the entry, and only a further release deletes it.
     return hadSeries && canBypassPresentFilter(local, link);
   }
 
@@ -146,9 +146,7 @@ function canBeDetour(local: LocalBroker, { name, host, exits }: LinkList): boole
   return hasOtherLink || incomingSeries(local).some((id) => id.broker !== peer && isSeriesOfHost(id, host));
 }
 
-/**
- * A received series has its virtual host in its `link`, as in `hub@shop`. This puts in `host` instead, and compares.
- */
+/** A received series has its virtual host in its `link`: `hub@shop` is of the host `shop`. */
 function isSeriesOfHost(id: SeriesId, host: string): boolean {
   return seriesInHost(seriesWithoutHost(id), host).link === id.link;
 }

@@ -154,7 +154,8 @@ export class Bridge<M extends BridgedMessage> {
       case 'advisory':
         for (const destination of this.#consumers?.handleAdvisory(event.topic, event.body) ?? []) {
           this.#updateRemoteDemand(destination);
-          // A consumer there may be able to read the Java object messages that ActiveMQ cannot convert for the bridge.
+          // The bridge holds the Java objects that ActiveMQ cannot convert, without an ACK. A consumer there may be
+          // able to read them, so they are given back.
           const hasConsumers = this.#consumers!.demandFor(destination) !== null;
           if (hasConsumers) this.#fetches.giveBackUnconvertible(destination, nowMs);
         }

@@ -11,8 +11,8 @@ type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
 /**
  * The routes that are *marked*, because they may have changed since they were announced, by broker and then
- * destination. The value is the latest route that `markChanged` was given, even if that route has been removed since;
- * undefined: it was given none.
+ * destination. The value is the latest route that `markChanged` was given, so that a withdrawal is announced even if it
+ * is forgotten meanwhile; undefined: it was given none.
  */
 type Changes = Map<string, Map<string, DemandRoute | undefined>>;
 
@@ -29,7 +29,7 @@ export interface AnnouncementProgress {
 /**
  * Decides what this broker announces next to one neighbour. A *route* says that a broker wants a destination. Each
  * broker also has two routes that need no consumer. Its *reply route* asks for the messages to its temporary
- * destinations. Its *general route* means "I can be reached, and that was all I want".
+ * destinations. Its *general route* means "I am reachable, and my list of routes is complete".
  *
  * Changes are announced in numbered *batches*, and a large batch in several *parts*. For example, Lyon has 2,500 routes
  * when the link connects, and a part may have 1,000:
@@ -44,7 +44,7 @@ export interface AnnouncementProgress {
  *
  * - A route that differs from `#announced` is marked in `#batch`, `#nextBatch` or `#unlisted`.
  * - A broker's general route follows its other routes. When the general route arrives, the neighbour forgets that
- *   broker's durable subscriptions unless they were named before.
+ *   broker's durable subscriptions that the announcement has not listed.
  */
 export class Announcements implements AnnouncementProgress {
   /** The destinations of the general route and of the reply route, in the virtual host of the link. */
@@ -63,7 +63,7 @@ export class Announcements implements AnnouncementProgress {
   /** Begins at 1, so that the first announcement is due even if no route is marked. */
   #awaitedBatch = 1;
   /** The first announcement has had its last part. */
-  #hasSentLastPart = false;
+  #hasEndedFirstAnnouncement = false;
 
   /** `host`: the virtual host of the link. */
   constructor(host: string) {
@@ -151,9 +151,9 @@ export class Announcements implements AnnouncementProgress {
       const announcement = this.#announceBroker(broker, destinations, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
-    const endsFirstAnnouncement = !this.#hasSentLastPart && this.#batch.size === 0 && mayComplete;
+    const endsFirstAnnouncement = !this.#hasEndedFirstAnnouncement && this.#batch.size === 0 && mayComplete;
     if (!endsFirstAnnouncement) return brokers.length > 0 ? { isComplete: false, brokers } : null;
-    this.#hasSentLastPart = true;
+    this.#hasEndedFirstAnnouncement = true;
     // `isComplete` tells the neighbour to replace all that it knows, so it fits only an announcement in one part.
     return isFirst ? { isComplete: true, brokers } : { isComplete: false, isLastPart: true, brokers };
   }
@@ -195,9 +195,9 @@ export class Announcements implements AnnouncementProgress {
       // Only the general route can be left.
       if (destinations.size === 0) continue;
       if (left-- === 0) return;
-      // If the general route is marked in the next batch too, it waits for that batch, whose routes it must follow.
-      const isOutdated = this.#nextBatch.get(broker)?.has(this.#generalDestination) === true;
-      moveChange(this.#batch, isOutdated ? this.#nextBatch : part, broker, this.#generalDestination);
+      // A general route must come last. If it is marked in the next batch too, it is sent at the end of that one.
+      const isMarkedAgain = this.#nextBatch.get(broker)?.has(this.#generalDestination) === true;
+      moveChange(this.#batch, isMarkedAgain ? this.#nextBatch : part, broker, this.#generalDestination);
     }
   }
 

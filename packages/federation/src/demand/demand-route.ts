@@ -63,9 +63,9 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
    */
   readonly links?: readonly LinkExit[];
   /**
-   * Only in a general route and in the demand for temporary destinations: the broker's first *incarnation*, a number
-   * that rises whenever a broker loses data (`LocalBroker.foundedAs`). Absent: it is unknown, or a broker of version
-   * 0.6.0 or older is on the way.
+   * Only in a general route and in the demand for temporary destinations: the incarnation with which the broker began
+   * on empty data. A restore raises only the incarnation in `since`, and a new start on empty data raises both. Absent:
+   * it is unknown, or a broker of version 0.6.0 or older is on the way.
    */
   readonly founded?: number;
   /** Absent: no consumer asks to be exclusive. */
@@ -99,7 +99,7 @@ export interface DemandRoute {
   /**
    * The *stamp* [incarnation, mastership, change]: when the demand began or ended. Stamps are compared from left to
    * right, and the later one wins. `incarnation` rises when the broker loses data, `mastership` with each new master,
-   * and `change` with each change under one master.
+   * and `change` with each change under one master. `change` counts from 1: see `storedChange`.
    */
   readonly since: DemandStamp;
   /**
@@ -167,9 +167,9 @@ export interface BrokerAnnouncement {
  * several (up to `isLastPart`). Later ones have only the changes.
  */
 export interface DemandAnnouncement {
-  /** The announcement is complete and replaces everything announced over this link before. */
+  /** This one message has all routes, and replaces everything announced over this link before. */
   readonly isComplete: boolean;
-  /** With this part, a first announcement that was divided is complete. It replaces nothing. */
+  /** This is the last of several parts of the first announcement. `isComplete` is false in all these parts. */
   readonly isLastPart?: boolean;
   readonly brokers: readonly BrokerAnnouncement[];
 }

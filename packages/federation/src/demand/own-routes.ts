@@ -27,8 +27,9 @@ const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
 
 /**
  * What this broker announces about itself: a *route* for each destination that its clients want, and in each virtual
- * host a *general route*, or *presence*, which means "I can be reached, and that was all I want". Each route has a
- * *stamp*, which rises when its demand begins or ends, so that other brokers can tell which of two routes is newer.
+ * host a *general route*, or *presence*, which means "I am reachable, and my list of routes is complete". Each route
+ * has a *stamp*, which rises when its demand begins or ends, so that other brokers can tell which of two routes is
+ * newer.
  *
  * Other brokers keep durable demand for a topic even while they have no route for it. They end it when they get a
  * *withdrawal*, a route whose `want` is null. They also end it when they get a general route that is newer than the

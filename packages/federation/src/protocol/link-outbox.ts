@@ -104,9 +104,12 @@ export class LinkOutbox {
   }
 
   /**
-   * Adds an action. A client's message is held until `awaitedBatch` is sent, which has all subscriptions to topics that
-   * this broker knows now. Messages of the protocol are not held, apart from `begin` and `end`, so the announcement
-   * itself can pass. `progress` is null if the link announces nothing.
+   * Adds an action. Announcements go out in numbered batches, and the link *awaits* the batch with the latest
+   * subscriptions to topics.
+   *
+   * - A client's message is held until that batch is sent.
+   * - The `begin` and `end` of a series are held while such messages are.
+   * - All other messages of the protocol pass, among them the announcement itself.
    */
   push(action: SendAction): void {
     const progress = this.#demand.neighbours.progressOf(this.#link);
@@ -142,11 +145,12 @@ export class LinkOutbox {
       const bound = state.seriesOf(this.#link);
       // The replicated state has the message's log position, but not its bytes.
       const copy = bound?.at(number);
-      // The receiver's answer to an earlier transfer of this message was committed while it waited here.
+      // The message is settled already, by the answer to an earlier transfer, so it is skipped.
       if (copy === undefined) continue;
       if (checksInvariants)
         assert(compareSeries(bound!.id, series) === 0, 'a transfer carries the message of its own series');
-      // The non-stored messages that were published before a topic's message go first. If one is not ready, all wait.
+      // The non-stored messages that were published before a topic's message go first. If the caller has not
+      // released one of them yet, all wait. Only a topic's message has `forward`.
       const isOfTopic = copy.forward !== null;
       if (isOfTopic && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
 

@@ -40,7 +40,8 @@ export class GapReporter {
   readonly #context: LinkContext;
   readonly #connections: ConnectionPort;
   /**
-   * One *record* (`BrokerGap`) for each broker that must be told. `#missed.changed` has those that are due a report.
+   * One *record* of topics and times for each broker and virtual host that must be told. `#missed.changed` has those
+   * that are due a report.
    */
   readonly #missed: MissedTopics;
   /** By link: the topics of the non-stored messages that its connection has lately carried. */
@@ -126,8 +127,8 @@ export class GapReporter {
   receive(notice: GapNotice, host: string): void {
     const { local, self, demand } = this.#context;
     const { broker, hops } = notice;
-    // Notices for unknown brokers are ignored. An unreachable broker is known by its interest in replies, which every
-    // broker has.
+    // Notices for unknown brokers are ignored. An unreachable broker is known by its interest in its own
+    // temporary destinations, which every broker has.
     const isKnown =
       broker === self.broker ||
       demand.findAnyRoute(host, broker) !== undefined ||
@@ -212,7 +213,7 @@ export class GapReporter {
     const notice = { type: 'gap', broker, topics, firstMs, lastMs, hops: hops + 1 } as const;
     this.#connections.send(name, notice);
     // Nobody confirms a notice, so it is noted like a non-stored message, and repeated if the connection breaks soon.
-    // It keeps the old `hops`, because the repetition counts this link again.
+    // A repetition adds 1 to `hops` again, so the value before the increment is stored.
     this.#carriedBy(name).addNotice({ ...notice, hops });
   }
 

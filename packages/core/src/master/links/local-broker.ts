@@ -118,8 +118,9 @@ export class LocalBroker {
   close(): void {
     const { state, topicDispatcher } = this.#context;
     this.isClosed = true;
-    // `converted` expires the topic messages that older versions have queued for other brokers. This stops its timer.
-    if (this.forwards.converted !== null) this.forwards.converted.isClosed = true;
+    // `oldMessageExpiry` expires the topic messages that older versions have queued for other brokers. This stops its
+    // timer.
+    if (this.forwards.oldMessageExpiry !== null) this.forwards.oldMessageExpiry.isClosed = true;
     this.capacity.close();
     this.demand.close();
     topicDispatcher.outgoing = null;
@@ -206,7 +207,7 @@ export class LocalBroker {
    */
   handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.reader.handleRecords(positions, records);
-    this.forwards.converted?.records.read(positions, records);
+    this.forwards.oldMessageExpiry?.records.read(positions, records);
   }
 
   /**

@@ -38,7 +38,7 @@ const markBytes = 12;
 export const activeMq: Dialect = {
   // ActiveMQ writes to its disk before each receipt.
   prefersTransactions: true,
-  hasSelectors: true,
+  maySendSelector: true,
   hasDurableSubscriptions: true,
   returnsOnUnsubscribe: true,
   mayLimitDeliveries: false,

@@ -20,7 +20,7 @@ export interface Dialect {
   /** Several SENDs in a transaction are faster than the same SENDs with a receipt each. */
   readonly prefersTransactions: boolean;
   /** A SUBSCRIBE may have a selector. */
-  readonly hasSelectors: boolean;
+  readonly maySendSelector: boolean;
   /** The bridge can make and delete durable subscriptions. */
   readonly hasDurableSubscriptions: boolean;
   /**
@@ -48,7 +48,10 @@ export interface Dialect {
   /** An ERROR names the receipt of the frame that has caused it. */
   readonly namesReceiptInErrors: boolean;
 
-  /** The pattern of the destinations here that stand for the broker's reply destinations; null: it has none. */
+  /**
+   * A request from the broker names a reply destination there, which gets a local name. Returns the pattern of these
+   * local names, so that replies to them take the link; null: the dialect carries no replies.
+   */
   replyPatternOf(link: string): string | null;
   /** Whether a message with this id can be told from all other messages, even from those with the same content. */
   isUniqueId(id: string): boolean;
@@ -58,8 +61,8 @@ export interface Dialect {
    */
   mayComeFrom(pattern: string, destination: string): boolean;
   /**
-   * The connection of a durable subscription has failed with the fault `destination` and this reason. Returns true if
-   * the bridge should give that subscription up as refused, and use a non-durable one for the topic.
+   * The connection of a durable subscription could not be opened, or the broker has refused its topic, for this reason.
+   * Returns true if the bridge should give that subscription up as refused, and use a non-durable one for the topic.
    */
   isDurableRefusal(reason: string): boolean;
   /** Whether the ERROR says that the destination of a reply is gone. The connection then continues. */
@@ -77,14 +80,17 @@ export interface Dialect {
 
 /** Translates the addresses, headers and errors of one connection. */
 export interface Translator {
-  /** The suffix for the ids of the connection's subscriptions and receipts. It may be empty. */
+  /**
+   * A random suffix for the ids of the connection's subscriptions and receipts; empty: the dialect needs none. No
+   * sender can guess it, so a parser can tell the start of a real frame from text in a message's body.
+   */
   readonly mark: string;
   /**
-   * Gives a connection that has just logged in the product's own parser, if it needs one. `requestFrame` makes the
-   * broker send a frame that contains `mark`.
+   * After the login, installs the product's own parser, if it has one. The parser calls `requestFrame` when it needs a
+   * further frame with `mark` to see where the last frame ends.
    */
   installParser(client: ClientConnection, requestFrame: () => void): void;
-  /** The broker's address for a destination of this broker. It stays the same while the connection lasts. */
+  /** The remote address of a local destination. It stays the same while the connection lasts. */
   addressOf(destination: string): string;
   /** Whether the message can be sent now. If not, `onReady` follows, and the caller asks again. */
   prepareSend(message: RelayedContent, onReady: () => void): boolean;
@@ -111,8 +117,8 @@ export interface TranslatorPorts {
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
   /**
-   * Whether the link may bring messages to the destination. A fetched dead letter's claim to come from a destination is
-   * believed only then.
+   * Whether the link may bring messages to the local destination. The `original-destination` of a dead letter must pass
+   * this check, because an operator's retry moves the message there.
    */
   readonly mayReach: (destination: string) => boolean;
   /** The state that outlasts a connection. Only `rabbitMq` uses the first field, and only `activeMq` the second. */

@@ -19,7 +19,7 @@ export interface HeaderRules {
    * Whether `readExpiryMs` alone decides when the MESSAGE expires. Other headers that would set a lifetime in a SEND to
    * Lockstep, such as `ttl`, are then the application's own.
    */
-  statesExpiry(frame: Frame): boolean;
+  hasOwnExpiry(frame: Frame): boolean;
   /** When the MESSAGE expires; 0: it does not say. */
   readExpiryMs(frame: Frame, nowMs: number): number;
   /** The headers of a SEND that make the message expire at that time. */
@@ -33,7 +33,7 @@ export interface HeaderRules {
 /** The headers that most STOMP brokers use, among them ActiveMQ. */
 export const commonHeaders: HeaderRules = {
   readTimestampMs: (frame) => numberIn(frame, 'timestamp'),
-  statesExpiry: (frame) => frame.header('expires') !== undefined,
+  hasOwnExpiry: (frame) => frame.header('expires') !== undefined,
   readExpiryMs: (frame) => numberIn(frame, 'expires'),
   writeExpiry: (expiresAtMs) => [['expires', String(expiresAtMs)]],
   omitted: [],

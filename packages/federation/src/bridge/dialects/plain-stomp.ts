@@ -12,12 +12,14 @@ import type { Sending } from './send-message.ts';
 export const plainStomp: Dialect = {
   prefersTransactions: false,
   // A broker without selectors ignores the header.
-  hasSelectors: true,
+  maySendSelector: true,
   // STOMP defines no headers for durable subscriptions.
   hasDurableSubscriptions: false,
+  // The cautious choices: close a connection to return its messages, and expect a limit on deliveries.
   returnsOnUnsubscribe: false,
   mayLimitDeliveries: true,
   hasStableIds: false,
+  // These two are peculiarities of ActiveMQ.
   acceptsOneAckForCopies: false,
   closesAtUnconvertible: false,
   namesReceiptInErrors: true,
@@ -28,13 +30,13 @@ export const plainStomp: Dialect = {
   isDurableRefusal: () => false,
   isRequesterGone: () => false,
   // This dialect makes no durable subscriptions, but may have to delete one that the link has made at another address,
-  // or with earlier settings. The broker may then be an ActiveMQ that does not name itself, so its header is used.
+  // or with earlier settings. The likely case is an ActiveMQ that does not name itself, so this is ActiveMQ's header.
   durableHeaders: (name) => [['activemq.subscriptionName', name]],
   prepareDeletion() {},
   createTranslator,
 };
 
-/** No reply can reach a temporary destination of this broker from there. */
+/** The remote broker cannot reply to Lockstep's temporary destinations, so such a `reply-to` is left out. */
 const sending: Sending = {
   rules: commonHeaders,
   replaceReplyTo: (replyTo) => (isLockstepTemporary(replyTo) ? saveReplyTo(replyTo, null) : null),
@@ -43,6 +45,7 @@ const sending: Sending = {
 function createTranslator({ clock, mayReach }: TranslatorPorts): Translator {
   const reading: Reading = { rules: commonHeaders, localReplyTo: (replyTo) => replyTo, mayReach };
   return {
+    // The standard parser needs no mark in the ids of subscriptions.
     mark: '',
     installParser() {},
     addressOf: (destination) => destination,

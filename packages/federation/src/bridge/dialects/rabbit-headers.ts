@@ -34,7 +34,7 @@ const interpretedNames = [
 
 export const rabbitHeaders: HeaderRules = {
   readTimestampMs,
-  statesExpiry: () => true,
+  hasOwnExpiry: () => true,
   readExpiryMs,
   writeExpiry,
   // `expiration:0` means no limit in Lockstep, but immediate expiry in RabbitMQ.

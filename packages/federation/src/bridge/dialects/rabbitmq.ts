@@ -15,7 +15,7 @@ import type { Sending } from './send-message.ts';
  */
 export const rabbitMq: Dialect = {
   prefersTransactions: false,
-  hasSelectors: false,
+  maySendSelector: false,
   hasDurableSubscriptions: true,
   returnsOnUnsubscribe: false,
   // Quorum queues have a delivery limit.

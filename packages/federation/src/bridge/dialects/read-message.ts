@@ -37,7 +37,7 @@ export interface Reading {
   /**
    * Whether the link may bring messages to a destination. A sender at the other broker can claim any
    * `original-destination` for a dead letter, and an operator's retry would move the message there. So the claim counts
-   * only for such a destination.
+   * only if this function accepts the destination.
    */
   readonly mayReach: (destination: string) => boolean;
 }
@@ -49,8 +49,8 @@ export interface Reading {
 export function readRelayedMessage(frame: Frame, reading: Reading, nowMs: number): RelayedContent {
   const claimed = readDeadLetter(frame);
   const isUntrusted = claimed !== null && !reading.mayReach(claimed.originalDestination);
-  // A disbelieved claim stays as an ordinary header. Otherwise the header is the one that `sendRelayedMessage` has
-  // saved, if any.
+  // A trusted claim becomes `deadLetter`. An untrusted one stays a plain header, which nothing acts on. Otherwise the
+  // header is restored that the message had when it left Lockstep, if any.
   const origin = isUntrusted ? claimed.originalDestination : frame.header(savedOriginHeader);
   return {
     timestampMs: reading.rules.readTimestampMs(frame) || nowMs,
@@ -63,12 +63,12 @@ export function readRelayedMessage(frame: Frame, reading: Reading, nowMs: number
   };
 }
 
-/** Returns the header lines of the original sender. `origin`: its `original-destination`, as an ordinary header. */
+/** Returns the header lines of the original sender. `origin`: the value for `original-destination`, if any. */
 function restoreHeaders(frame: Frame, { rules, localReplyTo }: Reading, origin: string | undefined): Uint8Array {
   const { version } = frame;
   let block = stripHeaders(frame, NOT_RELAYED);
-  // `stripHeaders` has removed `x-lockstep-route:withheld`, and it is put back without a check. That header only keeps
-  // the message from some subscribers, so a sender at the other broker gains nothing by forging it.
+  // `stripHeaders` has removed `x-lockstep-route:withheld`, and it is put back without a check. It keeps a message for
+  // the queue `A::Q` from the subscribers of plain `Q`, so a sender at the other broker gains nothing by forging it.
   if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
   // ActiveMQ copies the `transformation` of the link's SUBSCRIBE into the messages that it has not converted. That
   // header is not the sender's, so it is removed.
@@ -80,7 +80,8 @@ function restoreHeaders(frame: Frame, { rules, localReplyTo }: Reading, origin: 
   add('original-destination', origin);
 
   // A link may have removed or replaced the `reply-to` on the way to the other broker, and saved the original. The
-  // original is restored, unless a client there has set a `reply-to` of its own.
+  // original is restored, unless a client there has set a `reply-to` of its own. `replyAddressHeader` repeats the
+  // link's replacement, and so tells the two apart.
   const received = frame.header('reply-to');
   const usesSaved = received === undefined || received === frame.header(replyAddressHeader);
   const replyTo = usesSaved ? frame.header(savedReplyToHeader) : localReplyTo(received);
@@ -94,8 +95,8 @@ function restoreHeaders(frame: Frame, { rules, localReplyTo }: Reading, origin: 
 
 /** Reads priority, group, expiry and the like, as a session does for a SEND. If a header is invalid, none counts. */
 function readAttributes(frame: Frame, rules: HeaderRules, nowMs: number): MessageAttributes | null {
-  const statesExpiry = rules.statesExpiry(frame);
-  const isIgnored = (name: string): boolean => scheduleHeader.test(name) || (statesExpiry && lifetimeHeaders.has(name));
+  const hasOwnExpiry = rules.hasOwnExpiry(frame);
+  const isIgnored = (name: string): boolean => scheduleHeader.test(name) || (hasOwnExpiry && lifetimeHeaders.has(name));
   const read = readSendAttributes({
     command: frame.command,
     body: frame.body,
@@ -104,10 +105,10 @@ function readAttributes(frame: Frame, rules: HeaderRules, nowMs: number): Messag
   });
   const attributes = read instanceof FrameError ? null : read;
   const expiresAtMs = rules.readExpiryMs(frame, nowMs);
-  // A value of up to `unixSecondsMax`, read as milliseconds, would lie before 1974, and no broker delivers a message
-  // that has expired. Such a value comes from an application's own JMS property named `expires`, such as the date
-  // `20271231`, and sets no expiry.
-  if (expiresAtMs > unixSecondsMax) return { ...(attributes ?? noAttributes), expiresAtMs };
+  // A time before 1974 is not an expiry, because no broker delivers an expired message. It comes from an application's
+  // own JMS property named `expires`, such as the date `20271231`.
+  const isPlausibleExpiry = expiresAtMs > unixSecondsMax;
+  if (isPlausibleExpiry) return { ...(attributes ?? noAttributes), expiresAtMs };
   // A lifetime from another header counts from now, without an upper limit.
   return withTimestamp(attributes, nowMs, Infinity);
 }

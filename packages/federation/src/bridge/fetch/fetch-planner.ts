@@ -93,7 +93,7 @@ export class FetchPlanner<M> {
       if (isTopic && !this.#durableTopics.needsOrdinary(name, this.#ordinaryNames.has(name), nowMs)) continue;
       const credit = isTopic ? Infinity : this.#localDemand.creditFor(name);
       plan.set(name, {
-        selector: dialect.hasSelectors ? this.#localDemand.selectorFor(name) : null,
+        selector: dialect.maySendSelector ? this.#localDemand.selectorFor(name) : null,
         prefetch: Math.max(1, Math.min(prefetch, credit)),
         isShared: reportsConsumers,
         converts: this.#converts(name),

@@ -25,6 +25,7 @@ interface Released<M> {
  * fetching subscription wait behind the held one, and so keep their order.
  *
  * Invariant: the connection has one request at a time. So if ActiveMQ ends it, that message is unconvertible.
+ * A message that the browser does not find in time counts as unconvertible too, and stays at ActiveMQ.
  */
 export class QueueBrowser<M extends BridgedMessage> {
   /** The messages for which browsing has failed, by their *key*: destination and id. It outlives the bridge. */
@@ -100,7 +101,10 @@ export class QueueBrowser<M extends BridgedMessage> {
     out.push({ type: 'close', connection });
   }
 
-  /** With the fault `destination`, no message is the cause, so the request is repeated after a pause. */
+  /**
+   * The fault `destination` means that the connection could not be opened, or that the queue is refused. The request is
+   * then repeated after a pause. After any other fault, the requested message counts as unconvertible.
+   */
   handleClosed(connection: number, fault: ConnectionFault, nowMs: number): void {
     if (connection !== this.#connection) return;
     if (fault === 'destination') this.#pausedUntilMs = nowMs + pauseMs;

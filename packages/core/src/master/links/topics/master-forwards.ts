@@ -61,7 +61,7 @@ interface Purge {
  *   of links to its broker admits it (`isExcluded`).
  * - A `Founding` says that a broker was set up with empty data. For example, Lyon loses its disks and returns as a new
  *   cluster, when this log is at position 900. The founding of `/forward/lyon` then has `through` 900: the messages up
- *   to there were meant for the former cluster, and are kept back.
+ *   to there were meant for the former cluster. They are kept back until that cluster returns, or an operator decides.
  *
  * Invariant: the links see a note at once (`networkLinks`, `kept`), and `flush` proposes it until the log has accepted
  * it.
@@ -72,7 +72,7 @@ export class MasterForwards {
   /** What the applied entries report to the master's links. This class reads only `returnedForwards`. */
   readonly #changes: LinkChanges;
   /** Expires messages that older versions have queued. Null until the entry `beginForwardQueues` is applied. */
-  converted: ConvertedExpiry | null = null;
+  oldMessageExpiry: ConvertedExpiry | null = null;
   /** The entry `beginForwardQueues` is proposed or applied. */
   #hasProposedBegin = false;
   /** The `LinkList`s of all brokers, including those that are only proposed or still wait in `#newLinkLists`. */
@@ -211,7 +211,7 @@ export class MasterForwards {
     return this.#hasForwardQueues && this.#context.settlements.propose(queue, positions, reason) !== null;
   }
 
-  /** Begins to delete the queue's messages up to the position `through`, or all that are proposed so far. */
+  /** Begins to delete the queue's messages up to the position `through`, by default the last proposed position. */
   purge(queue: string, through?: number): void {
     const { position } = this.#context.proposer;
     this.#purges.set(queue, { from: 0, through: through ?? position, after: position });
@@ -244,7 +244,7 @@ export class MasterForwards {
   flush(): void {
     if (this.#newLinkLists.size > 0 || !this.#hasForwardQueues) this.#proposeBeginAndLinkLists();
     if (this.#newFoundings.size > 0) this.#proposeFoundings();
-    if (this.#hasForwardQueues) this.converted ??= new ConvertedExpiry(this.#context);
+    if (this.#hasForwardQueues) this.oldMessageExpiry ??= new ConvertedExpiry(this.#context);
     if (this.#purges.size > 0) this.#continuePurges();
   }
 
