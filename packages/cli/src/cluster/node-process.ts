@@ -35,6 +35,7 @@ function nodeEnvironment(): NodeJS.ProcessEnv {
  */
 export class NodeProcess {
   readonly #child: ChildProcess;
+  /** Resolves when the process has ended, and its last output is in the log file. */
   readonly #exited: Promise<unknown>;
   #guard: ChildProcess | null = null;
   #isRunning = true;
@@ -48,9 +49,10 @@ export class NodeProcess {
       windowsHide: true,
       env: nodeEnvironment(),
     });
-    this.#exited = once(this.#child, 'close');
     const log = createWriteStream(logFile, { flags: 'a', mode: 0o600 });
     log.on('error', () => {});
+    const logClosed = new Promise<void>((resolve) => log.once('close', resolve));
+    this.#exited = Promise.all([once(this.#child, 'close'), logClosed]);
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       if (stream === null) continue;
       createInterface({ input: stream }).on('line', (line) => {
