@@ -85,7 +85,7 @@ function requireSelectedItems(file: string, { only, host }: ScanFlags, scan: Exp
   if (host !== undefined) throw refuse(`virtual host ${host}`);
 }
 
-/** Tells a user who has not given `--settings` what the broker may lack afterwards. */
+/** Warns that an import without `--settings` omits the users and policies in the file. */
 async function warnOfOmittedSettings(
   file: string,
   { only, queue, host }: ScanFlags,

@@ -10,9 +10,7 @@ import { RemoteFetches } from './fetch/remote-fetches.ts';
 import { RemoteSends } from './send/remote-sends.ts';
 import { SentMessages } from './send/sent-messages.ts';
 
-/**
- * The demand of a non-durable consumer that takes everything: `credit` null is no limit, `selectors` null no filter.
- */
+/** The demand of a non-durable consumer without a prefetch limit and without a selector. */
 const unlimitedDemand = { credit: null, durable: false, selectors: null };
 
 /**

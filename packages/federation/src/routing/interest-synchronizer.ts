@@ -56,8 +56,8 @@ export interface InterestRules {
  * Invariants:
  *
  * - `#brokers` and `#uncopied` together are the log's interests, with all changes that this class has returned.
- * - Each broker's `unreachableSince` lists its interests without a route. Its `dueMs`, the time at which `applyChanges`
- *   examines that list, is no later than the first expiry.
+ * - Each broker's `unreachableSince` lists its interests without a route. `applyChanges` examines that list at the
+ *   broker's `dueMs`, at or before the first expiry.
  * - The work for one broker does not depend on the interests of the others (ADR 0063).
  */
 export class InterestSynchronizer {

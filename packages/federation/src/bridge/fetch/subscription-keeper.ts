@@ -280,7 +280,7 @@ export class SubscriptionKeeper<Link extends BridgeSettings> {
 /** The error that operators should see; null: there is none. */
 function lastingErrorOf(failure: Failure | undefined): string | null {
   if (failure === undefined || failure.count <= unreportedFailures) return null;
-  // A broker that is down collects no messages, so it is no cause for alarm while the attempts continue.
+  // A broker that is down collects no messages, so the bridge raises no alarm while it retries.
   return isPartlyDeleted(failure) && failure.retryMs !== Infinity ? null : failure.reason;
 }
 

@@ -481,7 +481,7 @@ export class RemoteSends<M extends BridgedMessage> {
   #countSendable(destination: Destination<M>, nowMs: number): number {
     const { unconfirmed, waiting, window } = destination;
     const { transacts } = this.#options;
-    // With transactions, only one batch is under way at a time.
+    // With transactions, only one batch is in flight at a time.
     const awaitsAllReceipts = transacts || destination.isAlone || destination.isAbandoned;
     if (unconfirmed.size > 0 && awaitsAllReceipts) return 0;
     const countMax = transacts ? Math.min(window, destination.batchMax) : window - unconfirmed.size;
