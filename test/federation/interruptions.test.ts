@@ -28,11 +28,11 @@ async function publish(client: RawClient, destination: string, body: string, lin
   await client.receipt(receipt);
 }
 
+/** Resolves when the producer's broker knows the subscription. Probes of an earlier topic may still be on their way. */
 async function probe(producer: RawClient, topic: string, subscriber: RawClient): Promise<void> {
-  const known = subscriber.count('MESSAGE');
   await until('the subscriber to be known', async () => {
     await publish(producer, topic, 'probe');
-    return subscriber.count('MESSAGE') > known;
+    return subscriber.frames.some(({ headers }) => headers['destination'] === topic);
   });
 }
 
@@ -50,7 +50,12 @@ t.test('a subscriber gets a gap for a message that is dropped in a short outage'
   heal();
   await until('the stored messages', () => bodiesOf(subscriber).length === topics.length);
   const marked = subscriber.frames.filter(({ headers }) => headers['gap'] === 'true');
-  t.same([bodiesOf(subscriber), marked.map(({ body }) => String(body))], [topics, ['/topic/prices']]);
+  // A link keeps the order only within each topic.
+  t.same(bodiesOf(subscriber).toSorted(), topics.toSorted());
+  t.same(
+    marked.map(({ body }) => String(body)),
+    ['/topic/prices'],
+  );
   await network.linked('rome');
 });
 
