@@ -64,8 +64,8 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
   readonly links?: readonly LinkExit[];
   /**
    * Only in a general route and in the demand for temporary destinations: the incarnation with which the broker began
-   * on empty data. A restore raises only the incarnation in `since`, and a new start on empty data raises both. Absent:
-   * it is unknown, or a broker of version 0.6.0 or older is on the way.
+   * on empty data. Demand with an earlier incarnation came from a former cluster with the same id. Absent: it is
+   * unknown, as after an import, a restore or a repair, or a broker of version 0.6.0 or older is on the way.
    */
   readonly founded?: number;
   /** Absent: no consumer asks to be exclusive. */
