@@ -63,6 +63,13 @@ t.test('only a session with the same login can take over a client-id', async (t)
   t.same(outcomes(bench.do(claimAs('s6', 'billing', "o'hara"))), ['s4?']);
 });
 
+t.test('another login gets a client-id in the turn in which its owner has left', async (t) => {
+  const bench = new Bench();
+  bench.do(claimAs('s1', 'pooled', 'shop'));
+  t.same(outcomes(bench.do(end('s1', 'clean'), claimAs('s2', 'pooled', 'warehouse'))), ['s2']);
+  t.same(outcomes(bench.do(end('s2', 'lost'), claim('s3', 'pooled'))), ['s3']);
+});
+
 t.test('the master forgets the client-ids of sessions that have ended', async (t) => {
   const bench = new Bench();
   const connect = (name: string): string[] => outcomes(bench.do(claim(name, `client-${name}`)));
