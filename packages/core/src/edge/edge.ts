@@ -74,20 +74,10 @@ export class Edge {
 
   /** Handles a session's request, whether attached or not. The caller may reuse its bytes afterwards. */
   handle(request: Request, effects: BrokerEffect[]): void {
-    if (request.type === 'claim') this.#claimClientId(request, effects);
-    else this.#sessions.handle(request, effects);
-  }
-
-  #claimClientId(request: Extract<Request, { type: 'claim' }>, effects: BrokerEffect[]): void {
-    const { session, token } = request;
-    if (!this.#attachment.isAccepted) {
+    if (request.type === 'claim' && !this.#attachment.isAccepted) {
+      const { session, token } = request;
       effects.push({ type: 'reply', session, token, refusal: overloaded('CONNECT') });
-      return;
-    }
-    // The last owner of the client-id may have disconnected since the last flush. The master must learn of that first,
-    // or it refuses a client with another login.
-    this.flush(effects);
-    this.#sessions.handle(request, effects);
+    } else this.#sessions.handle(request, effects);
   }
 
   /**

@@ -126,8 +126,7 @@ export class SessionRequests {
       case 'registerOwner':
         return this.#registerOwner(session, request, effects);
       case 'claim':
-        session.client = request.clientId;
-        return this.#parts.declarations.claimClientId(session, request);
+        return this.#claimClientId(session, request);
       case 'expireQueue':
         return this.#subscriptions.expireQueue(session, request);
       case 'declareStream':
@@ -250,6 +249,20 @@ export class SessionRequests {
     const isSingle = toLog.length === 1 && groups.length + toTopics.length === 0;
     if (isSingle) this.#sequence.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
     else this.#sequence.commit(session, toLog, groups, toTopics);
+  }
+
+  /**
+   * The last owner of the client-id may have left in this turn. The master must learn of that first, because it refuses
+   * another login at once. The settlements of ended consumers come before their ends, as at the end of a turn.
+   */
+  #claimClientId(session: EdgeSession, request: Extract<Request, { type: 'claim' }>): void {
+    const { consumers, settlements, declarations } = this.#parts;
+    if (consumers.hasWork) {
+      settlements.flush();
+      consumers.flush();
+    }
+    session.client = request.clientId;
+    declarations.claimClientId(session, request);
   }
 
   #registerOwner(
